@@ -102,7 +102,7 @@ SELECT tableoid, oid, srvname, srvowner, srvfdw, srvtype, srvversion, srvacl, ac
     ') AS srvoptions FROM pg_foreign_server
 --- simple in a block
 SELECT oid, tableoid, defaclrole, defaclnamespace, defaclobjtype, defaclacl, CASE WHEN defaclnamespace = 0 THEN acldefault(CASE WHEN defaclobjtype = 'S' THEN 's'::"char" ELSE defaclobjtype END, defaclrole) ELSE '{}' END AS acldefault FROM pg_default_acl
---- simple in a block
+--- simple in a block {"differs": "rows of pg_collation"}
 SELECT tableoid, oid, collname, collnamespace, collowner, collencoding FROM pg_collation
 --- simple in a block
 SELECT tableoid, oid, conname, connamespace, conowner FROM pg_conversion
@@ -512,7 +512,7 @@ SELECT tableoid, oid, srvname, srvowner, srvfdw, srvtype, srvversion, srvacl, ac
     ') AS srvoptions FROM pg_foreign_server
 --- simple in a block
 SELECT oid, tableoid, defaclrole, defaclnamespace, defaclobjtype, defaclacl, CASE WHEN defaclnamespace = 0 THEN acldefault(CASE WHEN defaclobjtype = 'S' THEN 's'::"char" ELSE defaclobjtype END, defaclrole) ELSE '{}' END AS acldefault FROM pg_default_acl
---- simple in a block
+--- simple in a block {"differs": "rows of pg_collation"}
 SELECT tableoid, oid, collname, collnamespace, collowner, collencoding FROM pg_collation
 --- simple in a block
 SELECT tableoid, oid, conname, connamespace, conowner FROM pg_conversion
@@ -1007,7 +1007,7 @@ SELECT tableoid, oid, srvname, srvowner, srvfdw, srvtype, srvversion, srvacl, ac
     ') AS srvoptions FROM pg_foreign_server
 --- simple in a block
 SELECT oid, tableoid, defaclrole, defaclnamespace, defaclobjtype, defaclacl, CASE WHEN defaclnamespace = 0 THEN acldefault(CASE WHEN defaclobjtype = 'S' THEN 's'::"char" ELSE defaclobjtype END, defaclrole) ELSE '{}' END AS acldefault FROM pg_default_acl
---- simple in a block
+--- simple in a block {"differs": "rows of pg_collation"}
 SELECT tableoid, oid, collname, collnamespace, collowner, collencoding FROM pg_collation
 --- simple in a block
 SELECT tableoid, oid, conname, connamespace, conowner FROM pg_conversion

@@ -1358,13 +1358,13 @@ FROM pg_catalog.pg_aggregate ag
   LEFT OUTER JOIN pg_catalog.pg_description des ON (des.objoid=aggfnoid::oid AND des.classoid='pg_aggregate'::regclass)
 WHERE pronamespace = 11::oid
     AND ag.aggfnoid = 4053::oid ORDER BY name;
---- simple
+--- simple {"differs": "rows of pg_collation pg_description"}
 SELECT c.oid, c.collname AS name, des.description
 FROM pg_catalog.pg_collation c
     LEFT OUTER JOIN pg_catalog.pg_description des ON (des.objoid=c.oid AND des.classoid='pg_collation'::regclass)
 WHERE c.collnamespace = 11::oid
 ORDER BY c.collname;
---- simple
+--- simple {"differs": "rows of pg_collation pg_description pg_namespace"}
 SELECT c.oid, c.collname AS name, COALESCE(c.collcollate, c.colliculocale) AS lc_collate,
 	COALESCE(c.collctype, c.colliculocale) AS lc_type, c.collisdeterministic AS is_deterministic, c.collversion AS version,
     CASE WHEN c.collprovider = 'i' THEN 'icu' ELSE 'libc' END provider,

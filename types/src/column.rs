@@ -12,6 +12,8 @@ pub struct Column {
     /// `pg_class.oid` and `attnum` if it is a table's column as it stands, else 0.
     pub table: u32,
     pub number: i16,
+    /// The OID of its collation, unless that is the default; 0 if those of its inputs conflict.
+    pub collation: Option<u32>,
 }
 
 /// Finds PostgreSQL's OID, length and modifier for the type of a system relation's column.

@@ -5,6 +5,7 @@ mod backtrack;
 mod bytes;
 mod case;
 mod chr;
+pub mod collation;
 mod concat;
 mod convert;
 mod encode;

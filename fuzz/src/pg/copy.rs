@@ -16,7 +16,13 @@ pub(crate) fn check(input: &[u8]) {
     let [format, flags, style, a, b, c, data @ ..] = input else { return };
     let style = choices::style(*style);
     let options = options(*format, *flags, style);
-    let column = |(name, ty): (&str, u8)| Column { name: name.into(), ty: choices::sql_type(ty), table: 0, number: 0 };
+    let column = |(name, ty): (&str, u8)| Column {
+        name: name.into(),
+        ty: choices::sql_type(ty),
+        table: 0,
+        number: 0,
+        collation: None,
+    };
     let columns = [("a", *a), ("b", *b), ("c", *c)].into_iter().filter(|(_, ty)| *ty != b'-').map(column).collect();
     let cut = |bytes| decode(&columns, &options, style, data.chunks(bytes));
     let whole = cut(usize::MAX);

@@ -66,6 +66,9 @@ const LEVEL_8_KINDS: [&str; 2] = ["key rotation", "master key"];
 /// The kinds that level 12 adds.
 const LEVEL_12_KINDS: &[&str] = &["dead letter origins", "revoked link"];
 
+/// The kinds that level 14 adds.
+const LEVEL_14_KINDS: &[&str] = &["collation", "view collations"];
+
 /// One definition. Kind, subject and name identify it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Definition {
@@ -98,6 +101,7 @@ impl Definition {
             kind if LEVEL_8_KINDS.contains(&kind) => ENCRYPTION_LEVEL,
             kind if LEVEL_12_KINDS.contains(&kind) => SAFEGUARDS_LEVEL,
             EXTENSION_KIND => CONSTRAINTS_LEVEL,
+            kind if LEVEL_14_KINDS.contains(&kind) => CONSTRAINTS_LEVEL,
             _ => PRIVACY_LEVEL,
         }
     }

@@ -118,6 +118,8 @@ pub struct ColumnDef {
     /// The column's name inside parts and hot batches: never changes, unique in the table for ever.
     pub stored_name: String,
     pub ty: SqlType,
+    /// The OID of its collation, which may come from its domain; none for the default. Storage orders all text by bytes.
+    pub collation: Option<u32>,
     pub not_null: bool,
     /// The DEFAULT expression as SQL text.
     pub default: Option<String>,
@@ -178,6 +180,7 @@ impl TableDef {
             default: None,
             identity: None,
             generated: None,
+            collation: None,
             missing: None,
             comment: None,
         };
@@ -207,6 +210,10 @@ impl TableDef {
     /// not in its catalog.
     pub fn is_internal(&self) -> bool {
         self.schema == HIDDEN_SCHEMA && (1..FIRST_USER_OID).contains(&self.id.0)
+    }
+
+    pub fn has_collations(&self) -> bool {
+        self.columns.iter().any(|column| column.collation.is_some())
     }
 
     /// The column with this name.

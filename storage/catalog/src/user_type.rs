@@ -43,6 +43,8 @@ pub enum TypeBody {
 #[derive(Clone, Debug, PartialEq)]
 pub struct DomainDef {
     pub base: SqlType,
+    /// The OID of its collation; none for the default.
+    pub collation: Option<u32>,
     pub not_null: bool,
     /// The DEFAULT expression as SQL text.
     pub default: Option<String>,
@@ -51,6 +53,11 @@ pub struct DomainDef {
 }
 
 impl TypeDef {
+    /// The OID of its collation, if it is a domain that has one.
+    pub fn collation(&self) -> Option<u32> {
+        if let TypeBody::Domain(domain) = &self.body { domain.collation } else { None }
+    }
+
     /// The OIDs of the types it is made of.
     pub fn uses(&self) -> Vec<u32> {
         match &self.body {

@@ -28,6 +28,7 @@ fn table() -> Arc<TableDef> {
         comment: None,
         identity: None,
         generated: None,
+        collation: None,
     };
     Arc::new(TableDef {
         id: TableId(16400),

@@ -156,6 +156,7 @@ fn column(id: u16, name: &str, ty: SqlType) -> ColumnDef {
         comment: None,
         identity: None,
         generated: None,
+        collation: None,
     }
 }
 

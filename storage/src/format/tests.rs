@@ -36,6 +36,7 @@ fn table() -> TableDef {
         comment: Some("a column".to_string()),
         identity: None,
         generated: None,
+        collation: None,
     };
     TableDef {
         id: TableId(1_048_600),

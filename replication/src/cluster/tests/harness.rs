@@ -205,6 +205,7 @@ fn table_def() -> TableDef {
         comment: None,
         identity: None,
         generated: None,
+        collation: None,
     };
     TableDef {
         id: TableId(0),

@@ -73,7 +73,12 @@ pub(crate) fn list_columns(statement: &dyn FeatureStatement) -> Option<Arc<[Colu
         ],
         BackupVerb::StopArchive(_) => return None,
     };
-    Some(columns.into_iter().map(|(name, ty)| Column { name: name.to_string(), ty, table: 0, number: 0 }).collect())
+    Some(
+        columns
+            .into_iter()
+            .map(|(name, ty)| Column { name: name.to_string(), ty, table: 0, number: 0, collation: None })
+            .collect(),
+    )
 }
 
 pub(crate) async fn run(session: &mut Session, feature: &dyn FeatureStatement) -> Result<Answer> {

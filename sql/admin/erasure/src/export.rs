@@ -41,7 +41,10 @@ static COLUMNS: [(&str, SqlType); 3] = [("table_name", Text), ("state", Text), (
 const CURRENT: &str = "current";
 
 pub(crate) fn list_columns() -> Arc<[Column]> {
-    COLUMNS.iter().map(|(name, ty)| Column { name: (*name).to_owned(), ty: ty.clone(), table: 0, number: 0 }).collect()
+    COLUMNS
+        .iter()
+        .map(|(name, ty)| Column { name: (*name).to_owned(), ty: ty.clone(), table: 0, number: 0, collation: None })
+        .collect()
 }
 
 /// Rows of one table in one state.

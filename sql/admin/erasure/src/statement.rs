@@ -46,7 +46,10 @@ const NOT_ERASED: &str = "not erased";
 pub(crate) fn list_columns() -> Arc<[Column]> {
     let columns =
         [("table_name", Text), ("rows", BigInt), ("action", Text), ("old_versions", BigInt), ("erasure_id", BigInt)];
-    columns.into_iter().map(|(name, ty)| Column { name: name.to_owned(), ty, table: 0, number: 0 }).collect()
+    columns
+        .into_iter()
+        .map(|(name, ty)| Column { name: name.to_owned(), ty, table: 0, number: 0, collation: None })
+        .collect()
 }
 
 pub(crate) fn check_owner(ctx: &QueryContext) -> Result<()> {

@@ -774,10 +774,8 @@ impl<'a> Analysis<'a> {
             let message = format!("collations are not supported by type {}", shown(ty));
             return Err(self.error(SqlState::DATATYPE_MISMATCH, message, at(self)));
         }
-        let name = collation.0.last().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
-        if !sightline_context::catalog::is_collation(&name) {
-            let message = format!("collation \"{name}\" for encoding \"UTF8\" does not exist");
-            return Err(self.error(SqlState::UNDEFINED_OBJECT, message, at(self)));
+        if let Err(error) = sightline_context::collation::Collation::resolve(self.ctx, collation) {
+            return Err(self.error(error.code(), error.message().to_owned(), at(self)));
         }
         Ok(if ty == UNKNOWN { TEXT } else { ty })
     }

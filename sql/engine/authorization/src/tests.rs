@@ -47,6 +47,7 @@ fn table(owner: u32) -> TableDef {
         default: None,
         identity: None,
         generated: None,
+        collation: None,
         missing: None,
         comment: None,
     };

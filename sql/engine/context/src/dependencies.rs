@@ -13,10 +13,11 @@ use crate::relation_call::crosstab;
 use crate::resolve::resolve_read;
 use crate::routine::{self, Lookup};
 
-/// The relations and routines of users that a query names, by OID.
+/// The relations, routines and collations of users that a query names, by OID.
 pub fn relations_of(ctx: &QueryContext, query: &ast::Query) -> Vec<u32> {
     let mut oids = named_relations(ctx, query).into_iter().map(|(_, oid)| oid).collect::<Vec<_>>();
     oids.extend(routine::list_calls(ctx, &Lookup::Session, query).into_iter().map(|(_, oid)| oid));
+    oids.extend(crate::collation::mentions::list_in_query(ctx, query));
     // Planning tells what is wrong with them.
     oids.extend(registry::expand_macros(ctx, &ctx.search_path(), &mut query.clone()).into_iter().flatten());
     oids.extend(crosstab::list_queries(query).iter().flat_map(|inner| relations_of(ctx, inner)));

@@ -6,6 +6,7 @@ pub mod answer;
 pub mod audit;
 pub mod authorize;
 pub mod catalog;
+pub mod collation;
 pub mod database;
 pub mod dependencies;
 pub mod derived;

@@ -68,6 +68,7 @@ pub fn add_plain_column(table: &mut TableDef, name: String, ty: SqlType) -> Resu
             comment: None,
             identity: None,
             generated: None,
+            collation: None,
         },
     )
 }

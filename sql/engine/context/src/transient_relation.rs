@@ -16,6 +16,7 @@ use sightline_types::error::{Error, Result};
 use sightline_types::ids::{ColumnId, RoleId, SchemaId, TableId};
 use sightline_types::sql_type::SqlType;
 
+use crate::collation::INDETERMINATE;
 use crate::error::from_datafusion;
 use crate::table_columns::stored_type;
 
@@ -65,8 +66,12 @@ impl TransientRelation {
         batches: Vec<RecordBatch>,
         memory: Option<MemoryReservation>,
     ) -> Result<TransientRelation> {
-        let columns =
-            columns.iter().map(|c| ColumnDef { ty: stored_type(c), not_null: false, ..hidden_column(&c.name) });
+        let columns = columns.iter().map(|c| ColumnDef {
+            ty: stored_type(c),
+            collation: c.collation.filter(|oid| *oid != INDETERMINATE),
+            not_null: false,
+            ..hidden_column(&c.name)
+        });
         TransientRelation::new(
             TableDef { columns: columns.collect(), ..TransientRelation::definition(name) },
             batches,
@@ -166,6 +171,7 @@ pub(crate) fn hidden_column(name: &str) -> ColumnDef {
         comment: None,
         identity: None,
         generated: None,
+        collation: None,
     }
 }
 

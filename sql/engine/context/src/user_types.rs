@@ -17,6 +17,7 @@ use sightline_types::extension::ExtensionType;
 use sightline_types::ids::SchemaId;
 use sightline_types::sql_type::{CompositeType, SqlType, TypeName};
 
+use crate::collation::mentions::bind_name;
 use crate::query::{QueryContext, Relation};
 use crate::resolve::{SYSTEM_SCHEMAS, TEMPORARY, find_relation};
 
@@ -100,7 +101,7 @@ pub fn user_type(ctx: &QueryContext, name: &ObjectName) -> Result<Arc<TypeDef>> 
     })
 }
 
-/// Puts types that users have made into a query or an expression. Answers the OIDs of those it found.
+/// Puts types that users have made into a query or an expression, and binds its collations. Returns the OIDs of the types.
 pub fn resolve(ctx: &QueryContext, path: &[String], tree: &mut impl VisitMut) -> Vec<u32> {
     let mut resolver = Resolver { ctx, path, used: Vec::new(), relations: true };
     let _: ControlFlow<()> = walk::tree_mut(tree, &mut resolver);
@@ -177,6 +178,7 @@ impl VisitorMut for Resolver<'_> {
         match expr {
             Expr::Cast { data_type, .. } => self.resolve(data_type),
             Expr::TypedString(typed) => self.resolve(&mut typed.data_type),
+            Expr::Collate { collation, .. } => bind_name(&self.ctx.snapshot.catalog, self.path, collation),
             _ => {}
         }
         ControlFlow::Continue(())

@@ -14,6 +14,7 @@ pub mod assignment_cast;
 mod audit;
 pub mod cache;
 pub mod chart;
+mod collation;
 mod datatype;
 mod direct;
 pub mod distribute;
@@ -66,7 +67,7 @@ use sightline_passes::overload::planner::mark_calls;
 use sightline_passes::planner_bypass;
 use sightline_passes::walk::{Walk, WalkNested};
 use sightline_storage::catalog::table::COLUMNS_MAX;
-use sightline_storage::catalog::{ObjectDef, ViewDef};
+use sightline_storage::catalog::{ObjectDef, TableDef, ViewDef};
 use sightline_syntax::{column_names, walk};
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
@@ -267,10 +268,11 @@ fn finish_plan(
         let message = format!("target lists can have at most {TARGETS_MAX} entries");
         return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
     }
+    let (plan, collations) = collation::seal::remove_seal(plan);
     let parameters = parameter_types(&plan, count, known)?;
     let fresh = plan.clone();
     let plan = analyzed(ctx, plan, count > 0)?;
-    let columns = output_columns(ctx, &plan, &fresh);
+    let columns = output_columns(ctx, &plan, &fresh, &collations.unwrap_or_default());
     // Each relation was checked when its name was looked up.
     let allowed = authorize(&ctx.identity, Action::OwnSession)?;
     Ok(Planned { plan, columns, parameters, allowed, optimized: None, generic: None, source: None })
@@ -300,6 +302,7 @@ struct NameScope {
     callers: routine::CallStack,
     /// The plan is only inspected, and never runs.
     is_inspected: bool,
+    collations: collation::Usage,
 }
 
 impl NameScope {
@@ -311,6 +314,7 @@ impl NameScope {
             expanding: Vec::new(),
             callers: routine::CallStack::default(),
             is_inspected: false,
+            collations: collation::Usage::default(),
         }
     }
 
@@ -324,11 +328,12 @@ impl NameScope {
             expanding,
             callers: self.callers.clone(),
             is_inspected: self.is_inspected,
+            collations: self.collations.clone(),
         })
     }
 
     fn provider<'a>(&'a self, ctx: &'a Arc<QueryContext>, state: &'a SessionState) -> provider::Provider<'a> {
-        let NameScope { depth, search_path, readers, expanding: _, callers: _, is_inspected: _ } = self;
+        let NameScope { depth, search_path, readers, expanding: _, callers: _, is_inspected: _, collations: _ } = self;
         let charts = Arc::new(chart::Charts { ctx: ctx.clone(), depth: *depth });
         let calls = Arc::new(relation_function::CallPlanner::new(ctx, self));
         let own = [charts as _, Arc::new(endpoint::EndpointPlanner) as _, calls as _];
@@ -372,10 +377,10 @@ fn to_plan(
     let plan = materialized_cte::resolved(plan, &ctx.limits, &|plan| {
         join_using::unambiguous(&plan, &asked).map_err(from_datafusion)?;
         let parameters = !plan.get_parameter_names().map_err(from_datafusion)?.is_empty();
-        let plan = pipeline::apply_pg_semantics(ctx, plan, reading.is_inspected)?;
+        let plan = pipeline::apply_pg_semantics(ctx, plan, reading)?;
         if reading.is_inspected { Ok(plan) } else { analyzed(ctx, plan, parameters) }
     });
-    pipeline::apply_pg_semantics(ctx, plan.map_err(from_datafusion)?, reading.is_inspected)
+    pipeline::apply_pg_semantics(ctx, plan.map_err(from_datafusion)?, reading)
 }
 
 /// Whether the tenant has types of its own, for which a plan is looked through.
@@ -460,7 +465,12 @@ fn parameter_types(plan: &LogicalPlan, count: usize, known: impl Fn(usize) -> Op
 }
 
 /// The columns a client sees. `fresh` is the plan before its types were coerced.
-fn output_columns(ctx: &QueryContext, plan: &LogicalPlan, fresh: &LogicalPlan) -> Arc<[Column]> {
+fn output_columns(
+    ctx: &QueryContext,
+    plan: &LogicalPlan,
+    fresh: &LogicalPlan,
+    collations: &[Option<u32>],
+) -> Arc<[Column]> {
     let schema = plan.schema();
     let origins = output_columns::origins(ctx, plan);
     schema
@@ -474,7 +484,8 @@ fn output_columns(ctx: &QueryContext, plan: &LogicalPlan, fresh: &LogicalPlan) -
                 true => SqlType::Text,
                 false => result_types::result_type(fresh, n, SqlType::of_field(field)),
             };
-            Column { name: column_names::unhide(field.name()).to_string(), ty, table, number }
+            let collation = collations.get(n).copied().flatten();
+            Column { name: column_names::unhide(field.name()).to_string(), ty, table, number, collation }
         })
         .collect()
 }
@@ -485,6 +496,28 @@ fn output_columns(ctx: &QueryContext, plan: &LogicalPlan, fresh: &LogicalPlan) -
 /// # Errors
 /// As [`plan_query`]; 0A000 for a subquery, 42803 for an aggregate.
 pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -> Result<Expr> {
+    plan_collated_expr(ctx, expr, schema, &[]).map(|(planned, _)| planned)
+}
+
+/// As [`plan_expr`], where `schema` has the columns of a table, whose collations apply.
+///
+/// # Errors
+/// As [`plan_expr`].
+pub fn plan_table_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema, table: &TableDef) -> Result<Expr> {
+    let collations = if table.has_collations() { collation::list_table_collations(table, schema) } else { Vec::new() };
+    plan_collated_expr(ctx, expr, schema, &collations).map(|(planned, _)| planned)
+}
+
+/// As [`plan_expr`], given the collations of the first columns. Also returns that of the result.
+///
+/// # Errors
+/// As [`plan_expr`].
+pub fn plan_collated_expr(
+    ctx: &Arc<QueryContext>,
+    expr: &ast::Expr,
+    schema: &DFSchema,
+    collations: &[Option<u32>],
+) -> Result<(Expr, Option<u32>)> {
     let mut expr = expr.clone();
     let _level = routine::lower_expr_calls(ctx, &mut expr, schema)?;
     user_types::resolve(ctx, &ctx.relation_path(), &mut expr);
@@ -505,6 +538,10 @@ pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -
     let planner = SqlToRel::new_with_options(&provider, parser_options());
     mark_calls(&mut expr, takes_text);
     let planned = planner.sql_to_expr(expr, schema, &mut PlannerContext::new()).map_err(from_datafusion)?;
+    let (planned, derived) = match scope.collations.is_used() || collations.iter().any(Option::is_some) {
+        true => collation::apply_collations_in(ctx, planned, schema, collations).map_err(from_datafusion)?,
+        false => (planned, None),
+    };
     let planned = pipeline::apply_pg_semantics_to_expr(ctx, planned, schema)?;
     let mut aggregate = false;
     Walk::apply(&planned, |e: &Expr| {
@@ -515,7 +552,7 @@ pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -
     if aggregate {
         return Err(Error::new(SqlState::GROUPING_ERROR, "aggregate functions are not allowed in this expression"));
     }
-    Ok(planned)
+    Ok((planned, derived))
 }
 
 /// Registers the planner's state and the functions that it implements itself.

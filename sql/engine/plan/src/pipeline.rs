@@ -22,20 +22,27 @@ use sightline_passes::overload::coerce::{coerce_extension_types, coerce_extensio
 use sightline_passes::workaround::{group_dependencies, unnest_dependencies};
 use tracing::trace;
 
+use crate::collation::{apply_collations, project_sort_keys, seal};
 use crate::datatype::{reg_types, row_values};
 use crate::function::sequences;
 use crate::relation::join_using;
 use crate::runtime::{CachedSessionState, PlannerRuntime};
 use crate::subquery::{correlated, lateral};
-use crate::{has_types, protect, style_now, window};
+use crate::{NameScope, has_types, protect, style_now, window};
 
 type PlanRule = fn(&Arc<QueryContext>, LogicalPlan) -> Result<LogicalPlan>;
 type ExprRule = fn(&QueryContext, Expr, &DFSchema) -> Result<Expr>;
 
+enum Step {
+    Rule(PlanRule),
+    /// It needs the query's scope, and what it finds out seals the finished plan.
+    Collations,
+}
+
 /// One named step.
 struct Pass {
     name: &'static str,
-    plan: PlanRule,
+    step: Step,
     /// The same step for a lone expression, if it concerns expressions.
     expr: Option<ExprRule>,
     applies: fn(&QueryContext) -> bool,
@@ -45,7 +52,11 @@ struct Pass {
 
 impl Pass {
     const fn new(name: &'static str, plan: PlanRule) -> Pass {
-        Pass { name, plan, expr: None, applies: |_| true, hides_subqueries: false }
+        Pass::from_step(name, Step::Rule(plan))
+    }
+
+    const fn from_step(name: &'static str, step: Step) -> Pass {
+        Pass { name, step, expr: None, applies: |_| true, hides_subqueries: false }
     }
 
     const fn hiding_subqueries(self) -> Pass {
@@ -74,6 +85,8 @@ const PASSES: &[Pass] = &[
     Pass::new("project_grouping_sets", |_, plan| grouping_sets::project_grouping_sets(plan)),
     Pass::new("postpone_effects", |_, plan| crate::effects::postpone_effects(plan)),
     Pass::new("project_distinct_on", |_, plan| distinct_on::project_distinct_on(plan)),
+    // Runs before the passes that copy sort keys or look at literals, which COLLATE would hide.
+    Pass::from_step("apply_collations", Step::Collations),
     Pass::new("inherit_subquery_order", |_, plan| subquery_order::inherit_subquery_order(plan)),
     Pass::new("annotate_element_types", |_, plan| element_types::annotate_element_types(plan)),
     Pass::new("resolve_reg_types", reg_types::resolve_reg_types),
@@ -132,14 +145,24 @@ fn apply_feature_passes(plan: LogicalPlan) -> Result<LogicalPlan> {
 pub(crate) fn apply_pg_semantics(
     ctx: &Arc<QueryContext>,
     mut plan: LogicalPlan,
-    is_inspected: bool,
+    scope: &NameScope,
 ) -> sightline_types::error::Result<LogicalPlan> {
-    for pass in PASSES.iter().filter(|pass| (pass.applies)(ctx) && !(is_inspected && pass.hides_subqueries)) {
+    let mut collations = None;
+    for pass in PASSES.iter().filter(|pass| (pass.applies)(ctx) && !(scope.is_inspected && pass.hides_subqueries)) {
         ctx.limits.check()?;
-        plan = (pass.plan)(ctx, plan).map_err(from_datafusion)?;
+        plan = match pass.step {
+            Step::Rule(rule) => rule(ctx, plan).map_err(from_datafusion)?,
+            Step::Collations if scope.collations.is_used() => {
+                let (plan, derived) = apply_collations(ctx, &scope.search_path, plan).map_err(from_datafusion)?;
+                collations = Some(derived);
+                plan
+            }
+            Step::Collations => continue,
+        };
         trace!(pass = pass.name, "ran");
     }
-    Ok(plan)
+    let Some(collations) = collations else { return Ok(plan) };
+    project_sort_keys(plan).and_then(|plan| seal::add_seal(plan, &collations)).map_err(from_datafusion)
 }
 
 /// Runs the passes that concern expressions over one that reads the columns of `schema`.

@@ -174,9 +174,11 @@ impl ContextProvider for Provider<'_> {
             return crate::relation::ctid::added(self.ctx, &self.get_table_source(table)?, column);
         }
         if let Some(given) = self.ctx.given_named(name.table()) {
+            self.scope.collations.record(given.def.has_collations());
             return Ok(provider_as_source(given.provider()?));
         }
         let relation = self.relation(&name).map_err(to_df)?;
+        self.scope.collations.record(matches!(&relation, Relation::Table(def) if def.has_collations()));
         match &relation {
             Relation::Table(def) => self.ctx.limits.0.inputs.add_table(self.ctx.snapshot.catalog.find_root(def.id)),
             Relation::Sequence(_) | Relation::System(..) => self.ctx.limits.0.inputs.mark_unstable(),
@@ -279,7 +281,10 @@ impl ContextProvider for Provider<'_> {
         if self.depth > 0 && sightline_context::authorize::ISSUERS.contains(&name) {
             return None;
         }
-        transaction_time::session_function(self.ctx, name)
+        let marker = crate::collation::marker::find_function(name);
+        self.scope.collations.record(marker.is_some() || domains::find_collation(self.ctx, name).is_some());
+        marker
+            .or_else(|| transaction_time::session_function(self.ctx, name))
             .or_else(|| self.routines.find_scalar(name))
             .or_else(|| enum_functions::find(name))
             .or_else(|| domains::function(self.ctx, name))

@@ -29,6 +29,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast::{self, TableFactor, Visit};
 
+use crate::collation::seal;
 use crate::function::transaction_time;
 use crate::links;
 use crate::provider::Provider;
@@ -193,8 +194,12 @@ impl CallScope {
     ) -> Result<(LogicalPlan, Arc<[Column]>)> {
         let names = NameScope { search_path: view.search_path.clone(), ..self.names.clone() };
         let has_parameters = !parameters.is_empty();
-        let plan = plan_stored(&self.ctx, view, query, parameters, &names, None)?;
-        let columns = output_columns(&self.ctx, &analyzed(&self.ctx, plan.clone(), has_parameters)?, &plan);
+        let (mut plan, sealed) = seal::remove_seal(plan_stored(&self.ctx, view, query, parameters, &names, None)?);
+        let columns = output_columns(&self.ctx, &analyzed(&self.ctx, plan.clone(), has_parameters)?, &plan, &[]);
+        // A body without a relation has no collations left, and must stay a bare projection to be inlined.
+        if sealed.is_some() && reads_relation(&plan)? {
+            plan = seal::add_seal(plan, &[]).map_err(from_datafusion)?;
+        }
         Ok((plan, columns))
     }
 
@@ -207,6 +212,15 @@ impl CallScope {
         let plan = crate::parameters::bind_parameters(plan, values)?;
         Box::pin(execute::raw(&self.ctx, plan)).await
     }
+}
+
+fn reads_relation(plan: &LogicalPlan) -> Result<bool> {
+    let mut found = false;
+    let walked = plan.apply_nested(|node| {
+        found |= matches!(node, LogicalPlan::TableScan(_));
+        Ok(TreeNodeRecursion::Continue)
+    });
+    walked.map(|_| found).map_err(from_datafusion)
 }
 
 /// Whether a plan, one of its subqueries or one of its WITH queries calls a function that passes `test`.

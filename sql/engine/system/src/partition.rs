@@ -45,6 +45,8 @@ pub(crate) fn build_partitioned(ctx: &QueryContext, relation: &'static Relation)
         let default = list_partitions(&ctx.snapshot, table.id)?.into_iter().find(|found| found.bound == Bound::Default);
         let method = pg_am::of_method(if key.strategy == Strategy::Hash { "hash" } else { "btree" });
         let types = key.parts.iter().map(|part| part.find_type(table)).collect::<Vec<_>>();
+        let defaults = types.iter().map(|ty| pg_type::by_oid(ty.oid()).map_or(0, |ty| ty.collation));
+        let collations = defaults.enumerate().map(|(n, default)| key.find_collation(n).unwrap_or(default));
         let (mut numbers, mut expressions) = (Vec::new(), Vec::new());
         for part in &key.parts {
             match part {
@@ -62,7 +64,7 @@ pub(crate) fn build_partitioned(ctx: &QueryContext, relation: &'static Relation)
             default.map_or(0, |default| default.table.id.0).into(),
             numbers.into(),
             Vec::from_iter(types.iter().map(|ty| pg_opclass::of(method, ty, None))).into(),
-            Vec::from_iter(types.iter().map(|ty| pg_type::by_oid(ty.oid()).map_or(0, |ty| ty.collation))).into(),
+            Vec::from_iter(collations).into(),
             (!expressions.is_empty()).then(|| expressions.join(", ")).into(),
         ]);
     }

@@ -111,7 +111,13 @@ fn report_unhandled(kind: ObjectKind) -> Error {
 pub(crate) fn list_columns(statement: &ObjectStatement) -> Option<Arc<[Column]>> {
     let common = matches!(statement.verb, Verb::Execute { .. }).then_some(EXECUTE_COLUMNS);
     let columns = find_handler(statement.kind).list_result_columns(&statement.verb).or(common)?;
-    let build = |(name, ty): &(&str, SqlType)| Column { name: name.to_string(), ty: ty.clone(), table: 0, number: 0 };
+    let build = |(name, ty): &(&str, SqlType)| Column {
+        name: name.to_string(),
+        ty: ty.clone(),
+        table: 0,
+        number: 0,
+        collation: None,
+    };
     Some(columns.iter().map(build).collect())
 }
 

@@ -379,6 +379,8 @@ struct ColumnMessage {
     identity: Option<IdentityMessage>,
     #[prost(string, optional, tag = "30")]
     generated: Option<String>,
+    #[prost(uint32, optional, tag = "31")]
+    collation: Option<u32>,
 }
 
 #[derive(Clone, Copy, PartialEq, prost::Message)]
@@ -435,6 +437,7 @@ impl From<&ColumnDef> for ColumnMessage {
             comment: c.comment.clone(),
             identity: c.identity.map(|i| IdentityMessage { sequence: i.sequence.0, always: i.always }),
             generated: c.generated.clone(),
+            collation: c.collation,
         }
     }
 }
@@ -454,6 +457,7 @@ impl TryFrom<ColumnMessage> for ColumnDef {
             comment: c.comment,
             identity: c.identity.map(|i| Identity { sequence: SequenceId(i.sequence), always: i.always }),
             generated: c.generated,
+            collation: c.collation,
         })
     }
 }

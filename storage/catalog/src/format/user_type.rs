@@ -60,6 +60,8 @@ struct DomainMessage {
     default: Option<String>,
     #[prost(message, repeated, tag = "4")]
     checks: Vec<CheckMessage>,
+    #[prost(uint32, optional, tag = "5")]
+    collation: Option<u32>,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -85,6 +87,7 @@ impl From<&TypeDef> for TypeMessage {
             }
             TypeBody::Domain(d) => BodyMessage::Domain(DomainMessage {
                 base: stored_type(&d.base),
+                collation: d.collation,
                 not_null: d.not_null,
                 default: d.default.clone(),
                 checks: d.checks.iter().map(CheckMessage::from).collect(),
@@ -113,6 +116,7 @@ impl TryFrom<TypeMessage> for TypeDef {
             BodyMessage::Enum(e) => TypeBody::Enum(e.labels.into_iter().map(|l| (l.number, l.label)).collect()),
             BodyMessage::Domain(d) => TypeBody::Domain(DomainDef {
                 base: sql_type(&d.base)?,
+                collation: d.collation,
                 not_null: d.not_null,
                 default: d.default,
                 checks: d.checks.into_iter().map(CheckDef::from).collect(),

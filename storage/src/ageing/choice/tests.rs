@@ -22,6 +22,7 @@ fn table(clustered: bool) -> TableDef {
         comment: None,
         identity: None,
         generated: None,
+        collation: None,
     };
     TableDef {
         id: TableId(1),

@@ -99,7 +99,7 @@ async fn a_type_that_is_used_stays() {
     let again = type_def("mood", labels(&[]));
     assert_eq!(code(node.ops(vec![Op::CreateType(again)]).await), SqlState::DUPLICATE_OBJECT);
     node.applied(vec![Op::DropTable(table)]).await;
-    let domain = DomainDef { base: mood.clone(), not_null: true, default: None, checks: Vec::new() };
+    let domain = DomainDef { collation: None, base: mood.clone(), not_null: true, default: None, checks: Vec::new() };
     let domain = node.create_type("d", TypeBody::Domain(domain)).await;
     assert_eq!(code(node.ops(vec![Op::DropType(id)]).await), SqlState::DEPENDENT_OBJECTS_STILL_EXIST);
     node.applied(vec![Op::DropType(TypeId(domain.user().unwrap().oid)), Op::DropType(id)]).await;
@@ -112,6 +112,7 @@ async fn domains_and_composite_types_survive() {
     let (_mirror, node) = Node::mirrored(5).await;
     let mood = node.create_type("mood", labels(&[(0, "sad")])).await;
     let domain = DomainDef {
+        collation: None,
         base: SqlType::Numeric(Some((10, 2))),
         not_null: true,
         default: Some("1".to_string()),

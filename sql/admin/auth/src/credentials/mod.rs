@@ -53,7 +53,10 @@ fn list_columns(statement: &CredentialStatement) -> Option<Arc<[Column]>> {
         _ => return None,
     };
     Some(
-        names.iter().map(|name| Column { name: (*name).to_string(), ty: SqlType::Text, table: 0, number: 0 }).collect(),
+        names
+            .iter()
+            .map(|name| Column { name: (*name).to_string(), ty: SqlType::Text, table: 0, number: 0, collation: None })
+            .collect(),
     )
 }
 

@@ -151,7 +151,13 @@ impl QueryBody {
 
     /// Plans the body for all of these lists of arguments. None if it would run for each of them anyway.
     fn plan_join(&self, keys: &[&Key]) -> Result<Option<(CallScope, PlannedBody)>> {
-        let describe = |name: &str, ty: &SqlType| Column { name: name.to_owned(), ty: ty.clone(), table: 0, number: 0 };
+        let describe = |name: &str, ty: &SqlType| Column {
+            name: name.to_owned(),
+            ty: ty.clone(),
+            table: 0,
+            number: 0,
+            collation: None,
+        };
         let mut columns = vec![describe(NUMBER, &SqlType::BigInt)];
         let mut arrays =
             vec![(NUMBER.to_owned(), Arc::new((0..).take(keys.len()).collect::<Int64Array>()) as ArrayRef)];

@@ -517,6 +517,7 @@ pub fn qualify_calls(
     relation: (&str, &[(String, SqlType)]),
 ) -> Result<(Expr, Vec<Routine>)> {
     let mut expr = expr.clone();
+    sightline_context::collation::mentions::qualify_names(ctx, &mut expr);
     let mut calls = resolve_expr_calls(ctx, &Lookup::Session, &expr, relation)?;
     let routines = calls.list().map(|call| call.routine.clone()).collect::<Vec<_>>();
     let to_ident = |name: &str| if quote_ident(name) == name { Ident::new(name) } else { Ident::with_quote('"', name) };

@@ -151,9 +151,9 @@ pub fn is_function(name: &str) -> bool {
     pg_proc::all().iter().any(|f| f.name == name)
 }
 
-/// Whether there is a collation of this name; those of ICU are taken, and sort by code point as all do.
+/// Whether there is a predefined collation of this name.
 pub fn is_collation(name: &str) -> bool {
-    matches!(name, "default" | "C" | "POSIX" | "C.UTF-8" | "C.utf8" | "ucs_basic") || name.ends_with("-x-icu")
+    crate::collation::find_predefined(name).is_some()
 }
 
 /// `pg_type.oid` of `pg_node_tree`, which is held as a text.

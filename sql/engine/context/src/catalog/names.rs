@@ -7,6 +7,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::keywords::quote_ident;
 
 use super::{hstore, objects, pg_proc, pg_type, system_index};
+use crate::collation::Collation;
 use crate::query::QueryContext;
 use crate::user_types::sql_type_in;
 
@@ -173,5 +174,21 @@ pub fn regrole_out(ctx: &QueryContext, oid: u32) -> String {
         Some(role) => quote_ident(&role.name).into_owned(),
         None if oid == 0 => "-".to_string(),
         None => oid.to_string(),
+    }
+}
+
+/// `text::regcollation`.
+///
+/// # Errors
+/// 42704.
+pub fn regcollation_in(ctx: &QueryContext, text: &str) -> Result<u32> {
+    number(text).map_or_else(|| Collation::resolve_text(ctx, text).map(|collation| collation.id), Ok)
+}
+
+pub fn regcollation_out(ctx: &QueryContext, oid: u32) -> String {
+    match Collation::get(&ctx.snapshot.catalog, oid) {
+        Ok(collation) => collation.format_name(ctx),
+        Err(_) if oid == 0 => "-".to_string(),
+        Err(_) => oid.to_string(),
     }
 }

@@ -372,7 +372,7 @@ impl Entry {
                     not_null: d.not_null,
                     base: d.base.oid(),
                     typmod: d.base.typmod(),
-                    collation: base.map_or(0, |b| b.collation),
+                    collation: d.collation.unwrap_or(base.map_or(0, |b| b.collation)),
                     default: d.default.as_deref().map(|text| crate::catalog::deparse::shown(ctx, text, &whole)),
                     array,
                     ..entry

@@ -13,6 +13,7 @@ use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Span, Token, Tokenizer};
 
 use super::{names, objects, pg_type};
+use crate::collation::{Collation, mentions};
 use crate::dependencies::named_relations;
 use crate::query::QueryContext;
 use crate::routine::{Lookup, Routine, list_calls};
@@ -63,7 +64,7 @@ fn cast_to(text: &str) -> Vec<(Span, String)> {
     found
 }
 
-/// The query of a view as it was written, with its relations, routines and types.
+/// The query of a view as it was written, with its relations, routines, types and collations.
 pub fn query(ctx: &QueryContext, view: &ViewDef) -> String {
     let (Ok(query), Ok(own)) = (parser::query(&view.query), ctx.of_view(view)) else { return view.query.clone() };
     let shown = named_relations(&own, &query).into_iter().map(|(span, oid)| (span, names::regclass_out(ctx, oid)));
@@ -71,6 +72,8 @@ pub fn query(ctx: &QueryContext, view: &ViewDef) -> String {
     let name_call = |(span, oid)| Some((span, Routine::get(&ctx.snapshot.catalog, oid).ok()?.format_name(ctx)));
     let shown = shown.chain(calls.filter_map(name_call));
     let text = types(ctx, &view.search_path, &replaced(&view.query, shown.collect()));
+    let name_collation = |oid| Some(Collation::get(&ctx.snapshot.catalog, oid).ok()?.format_name(ctx));
+    let text = mentions::replace_names(&ctx.snapshot.catalog, &view.search_path, &text, &name_collation);
     if !renames(view, &query.body) {
         return text;
     }

@@ -181,6 +181,8 @@ pub fn list_owned(catalog: &TenantCatalog, role: RoleId) -> Vec<u32> {
     let routines = routines.filter(|routine| routine.owner == role.0).map(|routine| routine.id);
     let servers = crate::external::Server::list(catalog).unwrap_or_default().into_iter();
     let servers = servers.filter(|server| server.owner == role.0).map(|server| server.id);
+    let collations = crate::collation::Collation::list(catalog).unwrap_or_default().into_iter();
+    let collations = collations.filter(|collation| collation.owner == role.0).map(|collation| collation.id);
     schemas
         .chain(tables)
         .chain(views)
@@ -189,6 +191,7 @@ pub fn list_owned(catalog: &TenantCatalog, role: RoleId) -> Vec<u32> {
         .chain(objects)
         .chain(routines)
         .chain(servers)
+        .chain(collations)
         .collect()
 }
 

@@ -102,7 +102,7 @@ pub fn build_key(expr: Expr, field: &FieldRef) -> Expr {
 }
 
 /// As [`bytes`], in hexadecimal: windows know no order of bytes.
-fn digits(expr: Expr, field: &FieldRef) -> Expr {
+pub fn digits(expr: Expr, field: &FieldRef) -> Expr {
     let of = field.clone();
     let body: Body = Arc::new(move |arrays| {
         let mut out = StringViewBuilder::new();

@@ -15,6 +15,7 @@ use datafusion::logical_expr::{
 };
 use datafusion::physical_plan::PhysicalExpr;
 use datafusion::sql::sqlparser::ast::Expr;
+use sightline_context::collation::find_type_collation;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::sequence::reference;
@@ -28,7 +29,7 @@ use sightline_types::ids::TypeId;
 use sightline_types::sql_type::{DomainType, SqlType, TypeName};
 
 use crate::rewrite::named_call;
-use crate::{compile, plan_expr};
+use crate::{compile, plan_collated_expr};
 
 /// What the value is called in a condition.
 pub const VALUE: &str = "value";
@@ -128,7 +129,9 @@ impl Conditions {
             let mut checks = body.checks.iter().collect::<Vec<_>>();
             checks.sort_by(|a, b| a.name.cmp(&b.name));
             let compiled = checks.into_iter().map(|c| {
-                let planned = plan_expr(ctx, &parser::parse_expr(&c.expr)?, &columns)?;
+                // As in PostgreSQL, VALUE has the collation of the base type, not the domain's own.
+                let collation = find_type_collation(&ctx.snapshot.catalog, &level.base);
+                let (planned, _) = plan_collated_expr(ctx, &parser::parse_expr(&c.expr)?, &columns, &[collation])?;
                 Ok((c.name.clone(), compile(ctx, planned, &columns)?))
             });
             levels.push(compiled.collect::<Result<Vec<_>>>()?);
@@ -218,6 +221,12 @@ pub(super) fn has_domain(ty: &SqlType) -> bool {
         SqlType::Composite(composite) => composite.fields.iter().any(|(_, ty)| has_domain(ty)),
         _ => false,
     }
+}
+
+/// The collation of the domain that the function of this name checks.
+pub(crate) fn find_collation(ctx: &QueryContext, function: &str) -> Option<u32> {
+    let oid = function.strip_prefix(CHECKS).or_else(|| function.strip_prefix(CHECKS_ELEMENTS))?;
+    ctx.snapshot.catalog.user_type(TypeId(oid.parse().ok()?))?.collation()
 }
 
 /// The function of this name, if it checks a domain.

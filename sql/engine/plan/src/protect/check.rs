@@ -19,7 +19,7 @@ use sightline_types::error::{Error, Result};
 use sightline_types::privileges::privilege;
 
 use super::{name_table, plan_filter};
-use crate::{NameScope, compile, execute, plan_expr};
+use crate::{NameScope, compile, execute, plan_table_expr};
 
 /// Which rows are checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -105,7 +105,7 @@ impl RowCheck {
         let mut expr = parser::parse_expr(&predicate.sql).ok()?;
         user_types::resolve(&self.ctx, &predicate.search_path, &mut expr);
         let schema = DFSchema::try_from_qualified_schema(name_table(&self.ctx, &self.table), &self.schema).ok()?;
-        compile(&self.ctx, plan_expr(&self.ctx, &expr, &schema).ok()?, &schema).ok()
+        compile(&self.ctx, plan_table_expr(&self.ctx, &expr, &schema, &self.table).ok()?, &schema).ok()
     }
 
     async fn count_by_query(&self, condition: &Condition, rows: &RecordBatch) -> Result<usize> {

@@ -39,6 +39,7 @@ use sightline_types::ids::ColumnId;
 
 use self::barrier::Barrier;
 use crate::NameScope;
+use crate::collation::seal;
 use crate::provider::{VIEW_DEPTH_MAX, refuse_column};
 
 type Source = Arc<dyn TableSource>;
@@ -264,6 +265,7 @@ pub(crate) fn add_barrier(ctx: &QueryContext, view: &ViewDef, plan: LogicalPlan)
 fn ends_with_sort(plan: &LogicalPlan) -> bool {
     match plan {
         LogicalPlan::Projection(projection) => ends_with_sort(&projection.input),
+        LogicalPlan::Filter(filter) if seal::read_seal(plan).is_some() => ends_with_sort(&filter.input),
         other => matches!(other, LogicalPlan::Sort(sort) if sort.fetch.is_none()),
     }
 }
@@ -289,8 +291,10 @@ fn plan_filter(
     let view = Predicate::combine(conditions).to_view(&ctx.snapshot.catalog, table);
     let mut scope = NameScope { depth: scope.depth + 1, search_path: view.search_path.clone(), ..scope.clone() };
     scope.expanding.push(table.id);
+    scope.collations.record(table.has_collations());
     let (stored, base) = (rows.schema(), (name_table(ctx, table), rows));
     let plan = crate::plan_stored(ctx, &view, parser::packed_query(&view.query)?, Vec::new(), &scope, Some(base))?;
+    let (plan, sealed) = seal::remove_seal(plan);
     let LogicalPlan::Projection(list) = session_values::detach(ctx, plan)? else {
         return Err(Error::internal("a policy was not planned as a filter"));
     };
@@ -300,5 +304,6 @@ fn plan_filter(
     }
     // The projection is where the optimizer drops the columns that only the policy reads.
     let projected = LogicalPlanBuilder::from(list.input).project(columns.into_iter().map(Expr::Column));
-    projected.and_then(LogicalPlanBuilder::build).map_err(from_datafusion)
+    let plan = projected.and_then(LogicalPlanBuilder::build).map_err(from_datafusion)?;
+    if sealed.is_some() { seal::seal_table_rows(plan, table).map_err(from_datafusion) } else { Ok(plan) }
 }

@@ -21,7 +21,7 @@ use crate::protect::barrier::Barrier;
 pub fn add(planned: &mut Planned, locked: Option<&str>) -> Option<TableId> {
     let names = [Place::PART, Place::POSITION].map(|name| format!("{name} {}", planned.columns.len()));
     let (plan, table) = carried(&planned.plan, locked, &names)?;
-    let places = names.map(|name| Column { name, ty: SqlType::BigInt, table: 0, number: 0 });
+    let places = names.map(|name| Column { name, ty: SqlType::BigInt, table: 0, number: 0, collation: None });
     planned.columns = planned.columns.iter().cloned().chain(places).collect();
     planned.plan = plan;
     Some(table)

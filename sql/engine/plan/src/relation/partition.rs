@@ -22,6 +22,7 @@ use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
 use sightline_types::ids::ColumnId;
 
+use crate::collation::seal::seal_table_rows;
 use crate::provider::refuse_column;
 
 type Source = Arc<dyn TableSource>;
@@ -78,7 +79,7 @@ impl PartitionRows {
         let all = TableScanBuilder::new(name, self.rows.clone()).with_filters(scan.filters).build()?;
         let all = LogicalPlan::TableScan(all);
         let constraint = build_constraint(&ctx.snapshot, self.partition.id)
-            .and_then(|sql| crate::plan_expr(ctx, &parser::parse_expr(&sql)?, all.schema()))
+            .and_then(|sql| crate::plan_table_expr(ctx, &parser::parse_expr(&sql)?, all.schema(), &self.partition))
             .map_err(to_datafusion)?;
         let read = |field: &FieldRef| {
             let column = ident(field.name());
@@ -88,7 +89,8 @@ impl PartitionRows {
             }
         };
         let rows = LogicalPlanBuilder::from(all).filter(constraint)?.project(self.schema.fields().iter().map(read))?;
-        rows.alias(scan.table_name)?.build()
+        let rows = rows.alias(scan.table_name)?.build()?;
+        if self.partition.has_collations() { seal_table_rows(rows, &self.partition) } else { Ok(rows) }
     }
 }
 

@@ -322,7 +322,12 @@ impl VisitorMut for Pass {
                 }
             }
             Expr::Identifier(_) if is_current_role(expr) => *expr = current_role::build_choice(),
-            Expr::Collate { expr: inner, .. } => *expr = (**inner).clone(),
+            Expr::Collate { expr: inner, collation } => match crate::collation::marker::build_call(inner, collation) {
+                Ok(call) => *expr = call,
+                Err(error) => {
+                    self.learned.failed.get_or_insert(error);
+                }
+            },
             Expr::Function(f) => {
                 function(f);
                 if let Some(sorted) = aggregates::distinct(f) {

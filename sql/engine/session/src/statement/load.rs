@@ -36,8 +36,11 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     let reject_table = take_reject_table(&mut options)?;
     if take_flag(&mut options, "preview")? {
         let mut upload = detect_file(&ctx, load, options, Vec::new()).await?;
-        let columns =
-            upload.define_table(&ctx)?.into_iter().map(|(name, ty)| Column { name, ty, table: 0, number: 0 }).collect();
+        let columns = upload
+            .define_table(&ctx)?
+            .into_iter()
+            .map(|(name, ty)| Column { name, ty, table: 0, number: 0, collation: None })
+            .collect();
         let first = ctx.limits.race(Box::pin(upload.rows(&ctx)).try_next()).await??;
         let first = first.map(|batch| Ok::<_, Error>(batch.slice(0, batch.num_rows().min(PREVIEW_ROWS))));
         let rows = Box::pin(futures::stream::iter(first));

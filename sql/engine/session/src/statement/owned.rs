@@ -6,6 +6,7 @@ use std::sync::Arc;
 use datafusion::sql::sqlparser::ast::{Ident, ObjectName};
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::relation_shown;
+use sightline_context::collation::Collation;
 use sightline_context::database::tenants::{Question, list_owned};
 use sightline_context::external::{Server, Setting};
 use sightline_context::query::QueryContext;
@@ -104,6 +105,9 @@ fn shown(ctx: &QueryContext, oid: u32) -> String {
     if let Some(routine) = describe_routine(ctx, oid) {
         return routine;
     }
+    if let Some(collation) = sightline_context::collation::describe_collation(ctx, oid) {
+        return collation;
+    }
     if let Ok(server) = Server::find_by_id(catalog, oid) {
         return format!("server {}", server.name);
     }
@@ -166,7 +170,7 @@ fn acting_for(ctx: &QueryContext, roles: &[String], refusal: &str) -> Result<Vec
 pub(super) async fn drop(session: &mut Session, roles: &[String], cascade: bool) -> Result<()> {
     let ctx = session.context()?;
     for (role, allowed) in acting_for(&ctx, roles, "permission denied to drop objects")? {
-        drop_objects(session, role, cascade)?;
+        drop_objects(session, allowed, role, cascade)?;
         let ctx = session.context()?;
         let left = ctx.snapshot.catalog.access.values().filter_map(|def| without(def, role));
         let policies = table::policies::remove_role(&ctx, role)?;
@@ -181,7 +185,7 @@ pub(super) async fn drop(session: &mut Session, roles: &[String], cascade: bool)
     Ok(())
 }
 
-fn drop_objects(session: &mut Session, role: RoleId, cascade: bool) -> Result<()> {
+fn drop_objects(session: &mut Session, allowed: Allowed, role: RoleId, cascade: bool) -> Result<()> {
     let ctx = session.context()?;
     let owned = list_owned(&ctx.snapshot.catalog, role);
     let is_relation = |oid: &u32| {
@@ -210,6 +214,9 @@ fn drop_objects(session: &mut Session, role: RoleId, cascade: bool) -> Result<()
     let types = ctx.snapshot.catalog.types.values().filter(|t| t.owner == role).cloned().collect::<Vec<_>>();
     if !types.is_empty() {
         user_type::drop_types(session, &ctx, &types, cascade)?;
+    }
+    for collation in Collation::list(&ctx.snapshot.catalog)?.iter().filter(|collation| collation.owner == role.0) {
+        table::collations::drop_collation(session, allowed, collation.id, cascade)?;
     }
     let schemas = ctx.snapshot.catalog.schemas.values().filter(|s| s.owner == role);
     let names = schemas.map(|s| ObjectName::from(vec![Ident::with_quote('"', s.name.clone())])).collect::<Vec<_>>();
@@ -263,6 +270,9 @@ pub(super) async fn reassign(session: &mut Session, roles: &[String], to: &str) 
     session.apply(allowed, ops)?;
     for routine in Routine::list(catalog)?.into_iter().filter(|routine| from(RoleId(routine.owner))) {
         session.apply(allowed, reassign_routine(catalog, routine, owner))?;
+    }
+    for collation in Collation::list(catalog)?.into_iter().filter(|collation| from(RoleId(collation.owner))) {
+        session.apply(allowed, vec![Collation { owner: owner.0, ..collation }.store(catalog)])?;
     }
     for server in Server::list(catalog)?.into_iter().filter(|server| from(RoleId(server.owner))) {
         session.apply(allowed, server.reassign(catalog, owner))?;

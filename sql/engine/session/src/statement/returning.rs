@@ -28,8 +28,8 @@ use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::routine::Lookup;
 use sightline_context::transient_relation::TransientRelation;
-use sightline_plan::{compile, conform, plan_expr};
-use sightline_storage::catalog::TableDef;
+use sightline_plan::{compile, conform, plan_collated_expr};
+use sightline_storage::catalog::{ColumnDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_syntax::column_names::column_name;
 use sightline_syntax::inspect::placeholder;
@@ -94,7 +94,10 @@ impl Returned {
     /// Those of Arrow.
     pub fn given(self, name: &str) -> Result<TransientRelation> {
         let mut def = TransientRelation::definition(name);
-        let column = |c: &Column| TransientRelation::column(&Arc::new(c.ty.field(&c.name, true)));
+        let column = |c: &Column| ColumnDef {
+            collation: c.collation,
+            ..TransientRelation::column(&Arc::new(c.ty.field(&c.name, true)))
+        };
         def.columns = self.columns.iter().map(column).collect();
         TransientRelation::new(def, self.batches, Some(self.reservation))
     }
@@ -144,6 +147,18 @@ impl Returning {
         others: &[Other],
         parameters: Bound<'_>,
     ) -> Result<Returning> {
+        Returning::plan_joined(ctx, items, table, name, (others, &[]), parameters)
+    }
+
+    /// As [`plan`](Returning::plan), with the columns of the query that `others` come from, for their collations.
+    pub(super) fn plan_joined(
+        ctx: &Arc<QueryContext>,
+        items: &[SelectItem],
+        table: &TableDef,
+        name: &str,
+        (others, sources): (&[Other], &[Column]),
+        parameters: Bound<'_>,
+    ) -> Result<Returning> {
         let own = TableReference::bare(name.to_string());
         let masks = RowMasks::plan(ctx, table, name, items)?;
         let own = masks.list_fields(table).into_iter().map(|field| (Some(own.clone()), field)).collect::<Vec<_>>();
@@ -153,7 +168,7 @@ impl Returning {
         let is_read = may_protect(ctx) && Reads::new(table, name.to_string()).returned(Some(items)).reads_any();
         let policies = RowCheck::new(ctx, table, if is_read { &[Command::Select] } else { &[] }, Subject::NewRow)?;
         if listed.iter().any(|(_, expr)| must_ask(expr) || may_call(ctx, &Lookup::Session, expr)) {
-            let asked = Asked::plan(ctx, listed, (table, name), others, parameters)?;
+            let asked = Asked::plan(ctx, listed, (table, name), (others, sources), parameters)?;
             let (columns, _) = asked.described()?;
             let returned = Returned::new(ctx, columns.clone());
             let (schema, asked) = (schema.inner().clone(), Some(Box::new(asked)));
@@ -161,8 +176,10 @@ impl Returning {
         }
         let mut exprs = Vec::new();
         let mut columns = Vec::new();
+        let collations = (0..own.len()).map(|n| table.columns.get(n)?.collation);
+        let collations = Vec::from_iter(collations.chain(sources.iter().map(|column| column.collation)));
         for (shown, expr) in listed {
-            let planned = plan_expr(ctx, &expr, &schema)?;
+            let (planned, collation) = plan_collated_expr(ctx, &expr, &schema, &collations)?;
             let ty = SqlType::of_field(&planned.to_field(&schema).map_err(from_datafusion)?.1);
             let number = own_column(&expr, table, name);
             columns.push(Column {
@@ -170,6 +187,7 @@ impl Returning {
                 ty,
                 table: number.map_or(0, |_| table.id.0),
                 number: number.unwrap_or(0),
+                collation,
             });
             exprs.push(compile(ctx, planned, &schema)?);
         }

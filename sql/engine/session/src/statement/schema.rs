@@ -4,8 +4,10 @@ mod elements;
 
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
+use sightline_context::collation::{Collation, describe_collation};
 use sightline_context::query::QueryContext;
 use sightline_context::routine::{Routine, describe_routine};
+use sightline_context::stored::Stored;
 use sightline_storage::catalog::SchemaDef;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::definition::{Drop, Rename, RenameTo, SchemaStatement};
@@ -85,6 +87,9 @@ pub(super) fn rename(session: &mut Session, rename: &Rename) -> Result<Answer> {
         table::routines::check_schema_rename(&ctx, &old.name, &relations(&ctx, old.id))?;
     }
     session.apply(allowed, vec![Op::PutSchema(schema)])?;
+    if !list_collations(&ctx, old.id).is_empty() {
+        super::collation::follow_renames(session, &ctx, allowed)?;
+    }
     let changed = session.context()?;
     let inside = relations(&ctx, old.id);
     table::check_views(&changed, &inside, |view| {
@@ -101,6 +106,10 @@ fn relations(ctx: &QueryContext, schema: SchemaId) -> Vec<u32> {
     let sequences = catalog.sequences.values().filter(|s| s.schema == schema).map(|s| s.id.0);
     let views = catalog.views.values().filter(|v| v.schema == schema).map(|v| v.id.0);
     tables.chain(views).chain(sequences).chain(list_routines(ctx, schema)).collect()
+}
+
+fn list_collations(ctx: &QueryContext, schema: SchemaId) -> Vec<u32> {
+    ctx.snapshot.catalog.definitions.list_subject(Collation::KIND, schema.0).map(|def| def.id).collect()
 }
 
 fn list_routines(ctx: &QueryContext, schema: SchemaId) -> Vec<u32> {
@@ -135,7 +144,8 @@ pub(super) fn drop(session: &mut Session, drop: &Drop) -> Result<Answer> {
                 .filter(|o| o.schema == schema.id && !o.kind.is_relation())
                 .map(|o| o.id.0),
         );
-        let empty = inside.is_empty() && types.is_empty();
+        let collations = list_collations(&ctx, schema.id);
+        let empty = inside.is_empty() && types.is_empty() && collations.is_empty();
         if !empty && !drop.cascade {
             return Err(not_empty(&ctx, &schema));
         }
@@ -151,6 +161,9 @@ pub(super) fn drop(session: &mut Session, drop: &Drop) -> Result<Answer> {
                 let ctx = session.context()?;
                 user_type::drop_types(session, &ctx, &types, true)?;
             }
+            collations
+                .into_iter()
+                .try_for_each(|oid| table::collations::drop_collation(session, allowed, oid, true))?;
         }
         session.apply(allowed, vec![Op::DropSchema(schema.id)])?;
     }
@@ -175,6 +188,7 @@ fn described(ctx: &QueryContext, schema: &SchemaDef) -> impl Iterator<Item = Str
         .chain(views.map(move |v| format!("view {view_prefix}{}", quote_ident(&v.name))))
         .chain(sequences.map(move |s| format!("sequence {sequence_prefix}{}", quote_ident(&s.name))))
         .chain(list_routines(ctx, id).into_iter().filter_map(move |oid| describe_routine(ctx, oid)))
+        .chain(list_collations(ctx, id).into_iter().filter_map(move |oid| describe_collation(ctx, oid)))
         .chain(types.map(move |t| format!("type {type_prefix}{}", quote_ident(&t.name))))
         .chain(objects.map(move |o| format!("{} {object_prefix}{}", o.kind.noun(), quote_ident(&o.name))))
 }

@@ -176,7 +176,7 @@ pub(crate) fn show_columns(settings: &Settings, name: &str) -> Result<Arc<[Colum
 
 /// A column of text that belongs to no table.
 pub(crate) fn text_column(name: &str) -> Column {
-    Column { name: name.to_string(), ty: SqlType::Text, table: 0, number: 0 }
+    Column { name: name.to_string(), ty: SqlType::Text, table: 0, number: 0, collation: None }
 }
 
 pub(super) fn show(session: &mut Session, name: &str) -> Result<Answer> {

@@ -136,8 +136,10 @@ fn describe_ignored_option(option: &str, value: &str) -> Option<&'static str> {
     let is_plain = matches!(value.as_str(), "c" | "posix" | "c.utf-8" | "c.utf8");
     match option {
         _ if value == "default" => None,
-        "LOCALE" | "LC_COLLATE" | "ICU_LOCALE" if !is_plain => Some("Text is always sorted by code point."),
-        "LOCALE_PROVIDER" if value != "libc" => Some("Text is always sorted by code point."),
+        "LOCALE" | "LC_COLLATE" | "ICU_LOCALE" if !is_plain => {
+            Some("Text is sorted by code point unless it has a COLLATE clause.")
+        }
+        "LOCALE_PROVIDER" if value != "libc" => Some("Text is sorted by code point unless it has a COLLATE clause."),
         "LC_CTYPE" if !is_plain => Some("Characters are always classified by the rules of Unicode."),
         "ALLOW_CONNECTIONS" if !is_true => {
             Some("The database accepts connections. Use REVOKE CONNECT to restrict them.")

@@ -85,7 +85,7 @@ pub(super) fn column(table: &TableDef, name: &str, tuning: &Tuning) -> Result<()
     match tuning {
         Tuning::Statistics(target @ ..-1) => Err(invalid(format!("statistics target {target} is too low"))),
         Tuning::Statistics(_) => Ok(()),
-        Tuning::Collation(name) => super::collation::check_for_column(name, &column.ty),
+        Tuning::Collation(_) => Err(Error::internal("COLLATE was not applied with its type")),
         Tuning::Storage(kind) => match kind.as_str() {
             "plain" => Ok(()),
             "external" | "extended" | "main" => varying("can only have storage PLAIN"),

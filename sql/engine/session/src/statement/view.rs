@@ -1,11 +1,13 @@
 //! Views: CREATE [OR REPLACE], and what ALTER VIEW changes.
 
+use sightline_context::collation::{Collation, DEFAULT, ViewCollations, inherit_collation};
 use sightline_context::protect::policy::ViewSecurity;
+use sightline_context::stored::Stored;
 use std::sync::Arc;
 
 use sightline_analysis::ColumnRename;
 use sightline_context::answer::Notice;
-use sightline_context::authorize::{Action, authorize};
+use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::derived::list_bypassed_tables;
 use sightline_context::protect::may_protect;
 use sightline_context::query::QueryContext;
@@ -70,6 +72,8 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         table_columns::no_row(&name, &ty)?;
         columns.push((name, ty));
     }
+    let collations =
+        planned.columns.iter().map(|column| inherit_collation(&ctx, column)).collect::<Result<Vec<_>>>()?;
     let mut query = create.query.clone();
     if ctx.settings.is_on("transform_null_equals") {
         sightline_syntax::null_equals::transform_null_equals(&mut query);
@@ -91,6 +95,7 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
     if let (true, Some(old)) = (create.or_replace, catalog.views.get(&key)) {
         allowed = authorize(&ctx.identity, Action::ChangeView(old))?;
         replaces(old, &view)?;
+        check_collations(&ctx, old, &collations)?;
         if view.depends_on.contains(&old.id.0) || reads_itself(&ctx, old, &view) {
             let text = format!("infinite recursion detected in rules for relation \"{}\"", old.name);
             return Err(Error::new(SqlState::new("42P17"), text));
@@ -100,6 +105,7 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         view.comment = old.comment.clone();
         view.column_comments = old.column_comments.clone();
         session.apply(allowed, [Op::PutView(view)].into_iter().chain(security.store(catalog, old.id.0)).collect())?;
+        store_collations(session, allowed, &key, collations)?;
         table::pin_published(session, &ctx, allowed, old.id.0)?;
         warn_of_bypass(session, &key)?;
         return Ok(done("CREATE VIEW"));
@@ -112,6 +118,7 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         return Err(Error::new(SqlState::DUPLICATE_TABLE, format!("relation \"{}\" already exists", key.1)));
     }
     session.apply(allowed, vec![Op::CreateView(view)])?;
+    store_collations(session, allowed, &key, collations)?;
     if !create.options.is_empty() {
         let catalog = session.context()?.snapshot.catalog.clone();
         let created = catalog.views.get(&key).ok_or_else(|| Error::internal("a new view is missing"))?;
@@ -121,6 +128,31 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         warn_of_bypass(session, &key)?;
     }
     Ok(done("CREATE VIEW"))
+}
+
+fn store_collations(
+    session: &mut Session,
+    allowed: Allowed,
+    key: &(SchemaId, String),
+    collations: Vec<Option<u32>>,
+) -> Result<()> {
+    if collations.iter().all(Option::is_none) {
+        return Ok(());
+    }
+    let catalog = session.context()?.snapshot.catalog.clone();
+    let view = catalog.views.get(key).ok_or_else(|| Error::internal("a new view is missing"))?;
+    session.apply(allowed, vec![ViewCollations(collations).put(&catalog.definitions, view.id.0, "")])
+}
+
+/// A replacement keeps the collations of the columns. A view of an earlier release has none stored, so it may gain some.
+fn check_collations(ctx: &QueryContext, old: &ViewDef, collations: &[Option<u32>]) -> Result<()> {
+    let catalog = &ctx.snapshot.catalog;
+    let stored = ViewCollations::find(&catalog.definitions, old.id.0, "")?.unwrap_or_default();
+    let changed = stored.0.iter().zip(collations).zip(&old.columns).find(|((was, now), _)| was != now);
+    let Some(((was, now), (column, _))) = changed else { return Ok(()) };
+    let [was, now] = [was, now].map(|oid| Collation::get(catalog, oid.unwrap_or(DEFAULT)).unwrap_or_default().name);
+    let message = format!("cannot change collation of view column \"{column}\" from \"{was}\" to \"{now}\"");
+    Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message))
 }
 
 /// Warns if a view shows its readers the rows that its owner may see.

@@ -339,11 +339,10 @@ pub(super) fn create(p: &mut Parser) -> Result<Body, ParserError> {
 
 /// A statement for a kind of object that PostgreSQL has and we have not; anything else is a syntax error.
 fn other(p: &mut Parser, verb: &str) -> Result<Body, ParserError> {
-    const KINDS: [&str; 28] = [
+    const KINDS: [&str; 27] = [
         "ACCESS",
         "AGGREGATE",
         "CAST",
-        "COLLATION",
         "CONVERSION",
         "EVENT",
         "EXTENSION",

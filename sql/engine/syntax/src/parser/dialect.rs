@@ -82,6 +82,14 @@ fn prefixed(p: &mut Parser, op: UnaryOperator) -> Result<Expr, ParserError> {
     Ok(Expr::UnaryOp { op, expr: Box::new(expr) })
 }
 
+/// What follows COLLATION FOR.
+fn parse_collation_for(p: &mut Parser) -> Result<Expr, ParserError> {
+    p.expect_token(&Token::LParen)?;
+    let value = p.parse_expr()?;
+    p.expect_token(&Token::RParen)?;
+    Ok(crate::inspect::call("pg_collation_for", vec![value]))
+}
+
 macro_rules! as_in_postgres {
     ($($name:ident($($argument:ident: $ty:ty)?) -> $answer:ty;)+) => {
         $(fn $name(&self $(, $argument: $ty)?) -> $answer {
@@ -111,6 +119,9 @@ impl Dialect for Bounded {
             Token::Tilde => return Some(prefixed(p, UnaryOperator::BitwiseNot)),
             _ => return super::operators::parse_prefix(p),
         };
+        if word.keyword == Keyword::COLLATION {
+            return p.parse_keywords(&[Keyword::COLLATION, Keyword::FOR]).then(|| parse_collation_for(p));
+        }
         let is_typed = matches!(word.keyword, Keyword::NoKeyword | Keyword::NAME)
             && matches!(p.peek_nth_token_ref(1).token, Token::SingleQuotedString(_));
         is_typed.then(|| typed_literal(p))
@@ -120,6 +131,11 @@ impl Dialect for Bounded {
     fn parse_infix(&self, p: &mut Parser, left: &Expr, precedence: u8) -> Option<Result<Expr, ParserError>> {
         if let Some(distinct) = distinct_from(p, left, precedence) {
             return Some(distinct);
+        }
+        // sqlparser reads COLLATE after a simple operand, but not after `a::text`.
+        if p.parse_keyword(Keyword::COLLATE) {
+            let expr = Box::new(left.clone());
+            return Some(p.parse_object_name(false).map(|collation| Expr::Collate { expr, collation }));
         }
         if let Some(parsed) = super::operators::parse_infix(p, left, precedence) {
             return Some(parsed);

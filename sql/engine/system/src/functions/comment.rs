@@ -3,6 +3,7 @@
 use sightline_context::catalog::by_oid::{self, Constraint};
 use sightline_context::catalog::rows::Value;
 use sightline_context::catalog::{objects, relation};
+use sightline_context::collation::Collation;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 use sightline_types::ids::TypeId;
@@ -47,6 +48,11 @@ fn obj_description(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         && let Some(routine) = crate::routines::find(ctx, Some(oid))
     {
         return Ok(routine.comment.into());
+    }
+    if of(args, "pg_collation")
+        && let Ok(Collation { comment: Some(comment), .. }) = Collation::get(&ctx.snapshot.catalog, oid)
+    {
+        return Ok(comment.into());
     }
     if of(args, "pg_constraint")
         && let Some(comment) = constraint(ctx, oid)

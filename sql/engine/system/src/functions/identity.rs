@@ -2,14 +2,16 @@
 
 use sightline_context::catalog::objects::{self, Object, Schema};
 use sightline_context::catalog::rows::Value;
-use sightline_context::catalog::signatures::{self, Fixed, regoperator_out, regprocedure_out};
+use sightline_context::catalog::signatures::{self, regoperator_out, regprocedure_out};
 use sightline_context::catalog::{fixed, names, pg_proc, pg_type};
+use sightline_context::collation::{Collation, describe_collation};
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 use sightline_types::ids::TypeId;
 use sightline_types::keywords::{quote_ident, quote_qualified};
 
 use super::{Arg, Function, returns};
+use crate::pg_catalog::pg_collation::PG_COLLATION;
 use crate::pg_catalog::pg_description::{PG_CLASS, PG_CONSTRAINT, PG_NAMESPACE, PG_TYPE};
 use crate::pg_catalog::pg_rewrite::{RULE, view_of};
 use crate::pg_catalog::pg_shdescription::{PG_AUTHID, PG_DATABASE};
@@ -23,7 +25,6 @@ const PG_PROC: u32 = 1255;
 const PG_LANGUAGE: u32 = 2612;
 const PG_OPERATOR: u32 = 2617;
 const PG_REWRITE: u32 = 2618;
-const PG_COLLATION: u32 = 3456;
 
 /// An object in words.
 struct Identity {
@@ -89,8 +90,9 @@ fn of(ctx: &QueryContext, args: &[Value]) -> Option<Identity> {
             Some(Identity::new("language", name.to_string(), format!("language {name}")))
         }
         PG_COLLATION => {
-            let shown = Fixed::Collation.shown(oid);
-            Some(Identity::new("collation", format!("pg_catalog.{shown}"), format!("collation {shown}")))
+            let found = Collation::get(&ctx.snapshot.catalog, oid).ok()?;
+            let name = quote_qualified(found.schema_name(&ctx.snapshot.catalog), &found.name);
+            Some(Identity::new("collation", name, describe_collation(ctx, oid)?))
         }
         PG_AUTHID => {
             let shown = quote_ident(&objects::role(ctx, oid)?.name).into_owned();

@@ -52,12 +52,14 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("to_regoperator", &[Arg::Text], returns::regoperator, |c, a| {
         probe(&a[0], |t| signatures::regoperator_in(c, t))
     }),
-    Function::new("regcollation_in", &[Arg::Named], returns::regcollation, |_, a| {
-        input(&a[0], |t| Fixed::Collation.read(t))
+    Function::new("regcollation_in", &[Arg::Named], returns::regcollation, |c, a| {
+        input(&a[0], |t| names::regcollation_in(c, t))
     }),
-    Function::new("regcollation_out", &[Arg::Oid], returns::text, |_, a| output(&a[0], |o| Fixed::Collation.shown(o))),
-    Function::new("to_regcollation", &[Arg::Text], returns::regcollation, |_, a| {
-        probe(&a[0], |t| Fixed::Collation.read(t))
+    Function::new("regcollation_out", &[Arg::Oid], returns::text, |c, a| {
+        output(&a[0], |o| names::regcollation_out(c, o))
+    }),
+    Function::new("to_regcollation", &[Arg::Text], returns::regcollation, |c, a| {
+        probe(&a[0], |t| names::regcollation_in(c, t))
     }),
     Function::new("regconfig_in", &[Arg::Named], returns::regconfig, |_, a| input(&a[0], |t| Fixed::Config.read(t))),
     Function::new("regconfig_out", &[Arg::Oid], returns::text, |_, a| output(&a[0], |o| Fixed::Config.shown(o))),
@@ -83,8 +85,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("regoperator[]_out", &[Arg::Oids], returns::texts, |_, a| {
         outputs(&a[0], signatures::regoperator_out)
     }),
-    Function::new("regcollation[]_out", &[Arg::Oids], returns::texts, |_, a| {
-        outputs(&a[0], |o| Fixed::Collation.shown(o))
+    Function::new("regcollation[]_out", &[Arg::Oids], returns::texts, |c, a| {
+        outputs(&a[0], |o| names::regcollation_out(c, o))
     }),
     Function::new("regconfig[]_out", &[Arg::Oids], returns::texts, |_, a| outputs(&a[0], |o| Fixed::Config.shown(o))),
     Function::new("regdictionary[]_out", &[Arg::Oids], returns::texts, |_, a| {

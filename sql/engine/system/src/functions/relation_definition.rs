@@ -3,6 +3,7 @@
 use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::rows::Value;
 use sightline_context::catalog::{access, deparse, names, pg_type, qualified};
+use sightline_context::collation::{Collation, DEFAULT, find_type_collation};
 use sightline_context::external::{ForeignTable, Server};
 use sightline_context::masking::ColumnRules;
 use sightline_context::partition::{self, Bound, Limit, PartitionKey};
@@ -166,7 +167,13 @@ fn define_column(ctx: &QueryContext, column: &ColumnDef) -> String {
     } else {
         deparse::default(ctx, column).map(|expr| format!(" DEFAULT {expr}")).unwrap_or_default()
     };
-    format!("{} {ty}{}{value}", quote_ident(&column.name), if column.not_null { " NOT NULL" } else { "" })
+    let collate = match Collation::get(&ctx.snapshot.catalog, column.collation.unwrap_or(DEFAULT)) {
+        Ok(own) if column.collation != find_type_collation(&ctx.snapshot.catalog, &column.ty) => {
+            format!(" COLLATE {}", own.format_name(ctx))
+        }
+        _ => String::new(),
+    };
+    format!("{} {ty}{collate}{}{value}", quote_ident(&column.name), if column.not_null { " NOT NULL" } else { "" })
 }
 
 fn define_key(table: &TableDef, index: &IndexDef) -> String {

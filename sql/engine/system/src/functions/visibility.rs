@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 
 use sightline_context::catalog::rows::Value;
 use sightline_context::catalog::{fixed, objects, pg_proc, pg_type, relation, system_index};
+use sightline_context::collation::Collation;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::TEMPORARY;
 use sightline_types::error::Result;
@@ -16,7 +17,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("pg_table_is_visible", &[Arg::Oid], returns::bool, table),
     Function::new("pg_type_is_visible", &[Arg::Oid], returns::bool, ty),
     Function::new("pg_function_is_visible", &[Arg::Oid], returns::bool, function),
-    Function::new("pg_collation_is_visible", &[Arg::Oid], returns::bool, |_, a| fixed(a, "pg_collation")),
+    Function::new("pg_collation_is_visible", &[Arg::Oid], returns::bool, |ctx, a| {
+        let found = a[0].oid().and_then(|oid| Collation::get(&ctx.snapshot.catalog, oid).ok());
+        Ok(found.map(|collation| collation.is_visible(ctx)).into())
+    }),
     Function::new("pg_operator_is_visible", &[Arg::Oid], returns::bool, |_, a| fixed(a, "pg_operator")),
     Function::new("pg_opclass_is_visible", &[Arg::Oid], returns::bool, |_, a| fixed(a, "pg_opclass")),
     Function::new("pg_opfamily_is_visible", &[Arg::Oid], returns::bool, |_, a| fixed(a, "pg_opfamily")),
@@ -32,7 +36,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
 /// The OIDs of what is the same in every database, by its catalog.
 static FIXED: LazyLock<HashMap<&'static str, HashSet<u32>>> = LazyLock::new(|| {
     let catalogs = [
-        "pg_collation",
         "pg_conversion",
         "pg_opclass",
         "pg_operator",

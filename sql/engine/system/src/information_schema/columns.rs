@@ -5,11 +5,13 @@ use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::relation::{self, Relation};
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::catalog::{deparse, pg_type};
+use sightline_context::collation::{C, list_view_collations};
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::SequenceDef;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
+use super::collations::name_collation;
 use super::types::{Described, described, described_oid};
 use super::{column_shown, relations};
 
@@ -58,6 +60,7 @@ pub(super) struct Column<'a> {
     pub(super) ty: &'a SqlType,
     /// PostgreSQL's type of a column of the system, which we may hold as a simpler one.
     type_oid: Option<u32>,
+    collation: Option<u32>,
     not_null: bool,
     default: Option<String>,
     updatable: bool,
@@ -71,12 +74,12 @@ impl Column<'_> {
     }
 
     /// The collation that is not the database's own: the system's texts are ordered by their bytes.
-    fn collation(&self) -> Option<&'static str> {
+    fn collation(&self) -> Option<u32> {
         let collated = match self.type_oid {
             Some(oid) => pg_type::by_oid(oid).is_some_and(|t| t.has_collation()),
             None => matches!(self.ty, SqlType::Name),
         };
-        collated.then_some("C")
+        self.collation.or(collated.then_some(C))
     }
 }
 
@@ -96,6 +99,7 @@ pub(super) fn columns<'a>(ctx: &'a QueryContext, object: &Object<'a>) -> Vec<Col
         position,
         ty,
         type_oid: None,
+        collation: None,
         not_null,
         default: None,
         updatable: false,
@@ -106,6 +110,7 @@ pub(super) fn columns<'a>(ctx: &'a QueryContext, object: &Object<'a>) -> Vec<Col
         Object::Table(t) => {
             let column = |c: &'a sightline_storage::catalog::ColumnDef| Column {
                 default: deparse::default(ctx, c),
+                collation: c.collation,
                 updatable: c.generated.is_none(),
                 generated: deparse::generated(c),
                 identity: c.identity.and_then(|i| {
@@ -116,7 +121,10 @@ pub(super) fn columns<'a>(ctx: &'a QueryContext, object: &Object<'a>) -> Vec<Col
             };
             t.columns.iter().map(column).collect()
         }
-        Object::View(v) => (1..).zip(&v.columns).map(|(n, (name, ty))| plain(name, n, ty, false)).collect(),
+        Object::View(v) => {
+            let columns = (1..).zip(&v.columns).zip(list_view_collations(&ctx.snapshot.catalog, v));
+            columns.map(|((n, (name, ty)), collation)| Column { collation, ..plain(name, n, ty, false) }).collect()
+        }
         Object::Index(..) | Object::Sequence(_) => Vec::new(),
         Object::System(r) => {
             let column = |(n, c): (u16, &'static relation::Column)| Column {
@@ -131,7 +139,7 @@ pub(super) fn columns<'a>(ctx: &'a QueryContext, object: &Object<'a>) -> Vec<Col
 fn values(ctx: &QueryContext, object: &Object<'_>, c: &Column<'_>) -> [Value; COLUMNS.len()] {
     let catalog = || Value::from(&ctx.identity.tenant_name);
     let ty = c.described();
-    let collation = c.collation();
+    let [collation_catalog, collation_schema, collation_name] = name_collation(ctx, c.collation());
     let (domain_schema, domain_name) = ty.domain.unzip();
     [
         catalog(),
@@ -163,9 +171,9 @@ fn values(ctx: &QueryContext, object: &Object<'_>, c: &Column<'_>) -> [Value; CO
         (if c.generated.is_some() { "ALWAYS" } else { "NEVER" }).into(),
         c.generated.clone().into(),
         (if c.updatable { "YES" } else { "NO" }).into(),
-        collation.into(),
-        collation.map(|_| "pg_catalog").into(),
-        collation.map(|_| &ctx.identity.tenant_name).into(),
+        collation_name,
+        collation_schema,
+        collation_catalog,
         domain_name.as_ref().map(|_| &ctx.identity.tenant_name).into(),
         domain_schema.into(),
         domain_name.into(),

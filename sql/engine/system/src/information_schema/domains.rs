@@ -9,6 +9,7 @@ use sightline_context::query::QueryContext;
 use sightline_storage::catalog::{TypeBody, TypeDef};
 use sightline_types::error::Result;
 
+use super::collations::name_collation;
 use super::shown;
 use super::types::{Described, described, described_oid};
 
@@ -18,6 +19,7 @@ struct Domain {
     name: String,
     default: Option<String>,
     base: Described,
+    collation: Option<u32>,
 }
 
 fn all(ctx: &QueryContext) -> Vec<Domain> {
@@ -25,13 +27,20 @@ fn all(ctx: &QueryContext) -> Vec<Domain> {
         let TypeBody::Domain(domain) = &def.body else { return None };
         let base = ctx.snapshot.catalog.whole(&domain.base).unwrap_or_else(|| domain.base.clone());
         let schema = schema(ctx, def);
-        Some(Domain { schema, name: def.name.clone(), default: domain.default.clone(), base: described(&base) })
+        Some(Domain {
+            schema,
+            name: def.name.clone(),
+            default: domain.default.clone(),
+            base: described(&base),
+            collation: domain.collation,
+        })
     });
     let system = pg_type::all().iter().filter(|t| t.domain().is_some()).map(|t| Domain {
         schema: "information_schema".to_string(),
         name: t.name.to_string(),
         default: t.default.map(str::to_string),
         base: described_oid(t.oid),
+        collation: t.has_collation().then_some(t.collation),
     });
     own.chain(system).collect()
 }
@@ -57,10 +66,14 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
         "udt_schema",
         "udt_name",
         "dtd_identifier",
+        "collation_catalog",
+        "collation_schema",
+        "collation_name",
     ];
     let mut rows = Rows::new(relation, names);
     for domain in all(ctx) {
         let catalog = || Value::from(&ctx.identity.tenant_name);
+        let [collation_catalog, collation_schema, collation_name] = name_collation(ctx, domain.collation);
         rows.push([
             catalog(),
             domain.schema.into(),
@@ -77,6 +90,9 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             domain.base.udt.0.into(),
             domain.base.udt.1.into(),
             "1".into(),
+            collation_catalog,
+            collation_schema,
+            collation_name,
         ]);
     }
     rows.finish()

@@ -16,7 +16,7 @@ use super::{Join, Lookup, Query, Rows, SortKey, readable};
 const SLOTS_MAX: usize = u64::BITS as usize;
 
 pub(super) struct Binder<'a> {
-    ctx: &'a QueryContext,
+    pub(super) ctx: &'a QueryContext,
     pub(super) typed: &'a Typed,
     pub(super) patterns: Vec<Pattern>,
     relations: Vec<&'static Relation>,
@@ -45,7 +45,7 @@ pub(super) fn lookup(ctx: &QueryContext, query: &ast::Query, typed: &Typed) -> O
     let mut binder = new();
     let bound = binder.query(query, &kinds)?;
     let origins = new().origins(query).unwrap_or_default().into_iter().chain(std::iter::repeat((0, 0)));
-    let column = |((name, ty), (table, number))| Column { name, ty, table, number };
+    let column = |((name, ty), (table, number))| Column { name, ty, table, number, collation: None };
     Some(Lookup {
         columns: typed.columns.iter().cloned().zip(origins).map(column).collect(),
         printers: typed.columns.iter().map(|(_, ty)| printer(ty)).collect(),

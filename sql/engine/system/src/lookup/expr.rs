@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 
 use sightline_context::catalog::row_cache::Cell;
+use sightline_context::collation::Collation;
 use sightline_syntax::parser::cut_name;
 use sightline_syntax::words::fold;
 use sightline_types::sql_type::SqlType;
@@ -89,7 +90,11 @@ impl Binder<'_> {
         let ty = self.typed.of(expr).filter(|ty| Kind::of(ty) == Some(kind))?;
         Some(match sightline_analysis::bare(expr) {
             E::Value(value) => literal(&value.value, &ty)?,
-            E::Collate { expr, .. } => self.expr(expr, kind)?,
+            E::Collate { expr, collation } => {
+                // The planner has the orders of languages.
+                Collation::resolve(self.ctx, collation).ok().filter(|found| found.find_language().is_none())?;
+                self.expr(expr, kind)?
+            }
             name @ (E::Identifier(_) | E::CompoundIdentifier(_)) => {
                 let (slot, column) = self.column(name)?;
                 Expr::Column(slot, column)

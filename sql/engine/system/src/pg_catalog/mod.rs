@@ -4,6 +4,7 @@ pub(crate) mod pg_am;
 mod pg_attrdef;
 mod pg_attribute;
 mod pg_class;
+pub(crate) mod pg_collation;
 mod pg_constraint;
 mod pg_cursors;
 mod pg_database;
@@ -46,7 +47,6 @@ pub(crate) fn builder(name: &str) -> Option<Build> {
         "pg_amop"
         | "pg_amproc"
         | "pg_cast"
-        | "pg_collation"
         | "pg_conversion"
         | "pg_opclass"
         | "pg_operator"
@@ -66,6 +66,7 @@ pub(crate) fn builder(name: &str) -> Option<Build> {
         "pg_auth_members" => pg_roles::build_members,
         "pg_authid" => pg_roles::build_authid,
         "pg_class" => pg_class::build,
+        "pg_collation" => pg_collation::build,
         "pg_constraint" => pg_constraint::build,
         "pg_cursors" => pg_cursors::build,
         "pg_database" => pg_database::build,

@@ -4,15 +4,13 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::{self, Relation};
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::catalog::{access, deparse, objects, pg_type, system_index};
+use sightline_context::collation::{C, find_type_collation, list_view_collations};
 use sightline_context::external::ForeignTable;
 use sightline_context::query::QueryContext;
 use sightline_context::sequence::SEQUENCE_COLUMNS;
 use sightline_storage::catalog::{IndexKey, TableDef};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
-
-/// `pg_collation.oid` of `C`.
-const C: u32 = 950;
 
 /// `pg_type.oid` of `cstring`.
 const CSTRING: u32 = 2275;
@@ -49,6 +47,8 @@ struct Attribute<'a> {
     ty: &'a SqlType,
     /// PostgreSQL's type where it is not ours.
     type_oid: Option<u32>,
+    /// Unless it is the default of the type.
+    collation: Option<u32>,
     number: u16,
     /// Its number is negative.
     system: bool,
@@ -68,6 +68,7 @@ impl<'a> Attribute<'a> {
             name,
             ty,
             type_oid: None,
+            collation: None,
             number,
             system: false,
             not_null: false,
@@ -99,19 +100,23 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
                     identity: column.identity.map_or("", |i| if i.always { "a" } else { "d" }),
                     generated: if column.generated.is_some() { "s" } else { "" },
                     remote_name: foreign.columns.get(&column.id.0),
+                    collation: column.collation,
                     ..Attribute::new(table.id.0, &column.name, &column.ty, column.id.0)
                 },
             ));
         }
     }
     for view in objects::views(ctx) {
-        for (number, (name, ty)) in (1..).zip(&view.columns) {
-            rows.push(values(ctx, &Attribute::new(view.id.0, name, ty, number)));
+        for ((number, (name, ty)), collation) in
+            (1..).zip(&view.columns).zip(list_view_collations(&ctx.snapshot.catalog, view))
+        {
+            rows.push(values(ctx, &Attribute { collation, ..Attribute::new(view.id.0, name, ty, number) }));
         }
     }
     for (def, fields) in objects::composites(ctx) {
         for (number, (name, ty)) in (1..).zip(fields) {
-            rows.push(values(ctx, &Attribute::new(objects::composite_relation(def), name, ty, number)));
+            let field = Attribute::new(objects::composite_relation(def), name, ty, number);
+            rows.push(values(ctx, &Attribute { collation: find_type_collation(&ctx.snapshot.catalog, ty), ..field }));
         }
     }
     for sequence in objects::sequences(ctx) {
@@ -125,7 +130,9 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
         let parts = sightline_context::catalog::indexes::part_names(table, index);
         for ((number, name), ty) in (1..).zip(&parts).zip(types) {
             let Some(ty) = ty else { continue };
-            rows.push(values(ctx, &Attribute::new(index.id.0, name, ty, number)));
+            let key = index.columns.get(usize::from(number) - 1);
+            let collation = key.and_then(|key| crate::indexdef::find_collation(ctx, table, key));
+            rows.push(values(ctx, &Attribute { collation, ..Attribute::new(index.id.0, name, ty, number) }));
         }
     }
     for index in system_index::all() {
@@ -207,7 +214,7 @@ fn values(ctx: &QueryContext, a: &Attribute<'_>) -> [Value; COLUMNS.len()] {
         a.generated.into(),
         false.into(),
         true.into(),
-        collation.into(),
+        a.collation.unwrap_or(collation).into(),
         if a.system { Value::Null } else { access::of_column(ctx, a.relation, a.number) },
         a.remote_name.map(|name| vec![format!("column_name={name}")]).into(),
     ]

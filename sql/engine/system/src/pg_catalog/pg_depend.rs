@@ -2,7 +2,7 @@
 //! index of a key on the constraint, a constraint on its columns, a default on its column and on the sequences that it draws
 //! from, and a sequence on the column that owns it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
@@ -14,6 +14,7 @@ use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Rows;
 use sightline_context::catalog::{by_oid, fixed, pg_type};
+use sightline_context::collation::Collation;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::{TEMPORARY, is_temporary};
 use sightline_context::routine::{Routine, RoutineBody};
@@ -22,15 +23,16 @@ use sightline_context::user_types::types_of;
 use sightline_storage::catalog::{IndexKey, TableDef, TypeBody, ViewDef};
 use sightline_syntax::parser;
 use sightline_types::error::Result;
-use sightline_types::ids::ObjectId;
+use sightline_types::ids::{FIRST_TENANT_OID, ObjectId};
 use sightline_types::sql_type::SqlType;
 
+use super::pg_collation::PG_COLLATION;
 use super::pg_description::{PG_CLASS, PG_CONSTRAINT, PG_NAMESPACE, PG_TYPE};
 use super::pg_extension::{PG_EXTENSION, PLPGSQL, PLPGSQL_MEMBERS, SYS, sys_members};
 use super::pg_rewrite::rule_oid;
 use crate::information_schema;
 use crate::routines::PG_PROC;
-use crate::routines::users::{StoredExpr, list_routine_users};
+use crate::routines::users::{StoredExpr, list_collation_users, list_routine_users};
 
 /// `pg_class.oid` of `pg_attrdef` and of `pg_rewrite`.
 const PG_ATTRDEF: u32 = 2604;
@@ -39,15 +41,21 @@ const PG_REWRITE: u32 = 2618;
 /// An object by its catalog and OID; with it the number of a column, or 0.
 type Of = (u32, u32, u16);
 
-/// The rows, and the OIDs of the routines, which views and objects list among their relations.
-struct Dependencies(Rows<7>, BTreeSet<u32>);
+/// The rows, and the catalogs of the routines and collations by OID, which views and objects list among their relations.
+struct Dependencies(Rows<7>, BTreeMap<u32, u32>);
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let names = ["classid", "objid", "objsubid", "refclassid", "refobjid", "refobjsubid", "deptype"];
     let routines = Routine::list(&ctx.snapshot.catalog)?;
-    let mut all = Dependencies(Rows::new(relation, names), routines.iter().map(|routine| routine.id).collect());
+    let collations = Collation::list(&ctx.snapshot.catalog)?;
+    let classes = routines.iter().map(|routine| (routine.id, PG_PROC));
+    let classes = classes.chain(collations.iter().map(|collation| (collation.id, PG_COLLATION)));
+    let mut all = Dependencies(Rows::new(relation, names), classes.collect());
+    for collation in &collations {
+        all.add((PG_COLLATION, collation.id, 0), "n", [(PG_NAMESPACE, collation.schema, 0)]);
+    }
     routines.iter().for_each(|routine| all.add_routine(ctx, routine));
-    all.add_routine_users(ctx);
+    all.add_expressions(ctx);
     // No dump is to make a view of a chart, an alert or a schedule.
     for (class, oid) in sys_members().chain(by_oid::object_views(ctx).iter().map(|view| (PG_CLASS, view.id.0))) {
         all.add((class, oid, 0), "e", [(PG_EXTENSION, SYS, 0)]);
@@ -94,7 +102,7 @@ fn list_body_reads(ctx: &QueryContext, mut pending: Vec<u32>) -> BTreeSet<Of> {
 impl Dependencies {
     fn add(&mut self, own: Of, kind: &'static str, on: impl IntoIterator<Item = Of>) {
         for on in on {
-            let on = if on.0 == PG_CLASS && self.1.contains(&on.1) { (PG_PROC, on.1, 0) } else { on };
+            let on = self.1.get(&on.1).filter(|_| on.0 == PG_CLASS).map_or(on, |class| (*class, on.1, 0));
             self.0.push([own.0.into(), own.1.into(), own.2.into(), on.0.into(), on.1.into(), on.2.into(), kind.into()]);
         }
     }
@@ -110,6 +118,10 @@ impl Dependencies {
         match object {
             Object::Table(table) => {
                 table.columns.iter().for_each(|c| self.add((PG_CLASS, oid, c.id.0), "n", user_type(&c.ty)));
+                table
+                    .columns
+                    .iter()
+                    .for_each(|c| self.add((PG_CLASS, oid, c.id.0), "n", find_user_collation(c.collation)));
                 let sources = ctx.snapshot.catalog.object(ObjectId(oid)).into_iter().flat_map(|def| &def.reads);
                 read.extend(sources.map(|on| (PG_CLASS, *on, 0)));
             }
@@ -141,8 +153,8 @@ impl Dependencies {
         self.add((PG_PROC, routine.id, 0), "n", all.collect::<BTreeSet<_>>());
     }
 
-    fn add_routine_users(&mut self, ctx: &QueryContext) {
-        for (expr, routine) in list_routine_users(ctx) {
+    fn add_expressions(&mut self, ctx: &QueryContext) {
+        for (expr, used) in list_routine_users(ctx).into_iter().chain(list_collation_users(&ctx.snapshot.catalog)) {
             let user = match &expr {
                 StoredExpr::Default(table, name) | StoredExpr::Generated(table, name) => objects::defaults(ctx)
                     .find(|(_, of, column, _)| of.id == table.id && column.name == *name)
@@ -157,7 +169,7 @@ impl Dependencies {
                 StoredExpr::DomainDefault(def) => Some((PG_TYPE, def.id.0, 0)),
             };
             if let Some(user) = user {
-                self.add(user, "n", [(PG_PROC, routine, 0)]);
+                self.add(user, "n", [(PG_CLASS, used, 0)]);
             }
         }
     }
@@ -182,6 +194,7 @@ impl Dependencies {
             let own = (PG_TYPE, def.id.0, 0);
             self.add(own, "n", [(PG_NAMESPACE, def.schema.0, 0)]);
             self.add((PG_TYPE, def.array.0, 0), "i", [own]);
+            self.add(own, "n", find_user_collation(def.collation()));
             match &def.body {
                 TypeBody::Enum(_) => {}
                 TypeBody::Domain(domain) => self.add(own, "n", user_type(&domain.base)),
@@ -238,6 +251,10 @@ impl Dependencies {
             self.add(own, "n", index.map(|index| (PG_CLASS, index.id.0, 0)));
         }
     }
+}
+
+fn find_user_collation(oid: Option<u32>) -> Option<Of> {
+    oid.filter(|oid| *oid >= FIRST_TENANT_OID).map(|oid| (PG_COLLATION, oid, 0))
 }
 
 /// None for a type that is built in.

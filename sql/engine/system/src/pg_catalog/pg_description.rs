@@ -73,6 +73,11 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             push(routine.id, crate::routines::PG_PROC, 0, comment);
         }
     }
+    for collation in sightline_context::collation::Collation::list(&ctx.snapshot.catalog)? {
+        if let Some(comment) = &collation.comment {
+            push(collation.id, super::pg_collation::PG_COLLATION, 0, comment);
+        }
+    }
     // PostgreSQL's own is among the fixed rows.
     for extension in pg_extension::EXTENSIONS.iter().filter(|e| e.oid != pg_extension::PLPGSQL) {
         push(extension.oid, pg_extension::PG_EXTENSION, 0, extension.comment);

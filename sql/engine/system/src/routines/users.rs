@@ -1,11 +1,13 @@
-//! The stored expressions of tables and domains that call routines. They record no dependencies, so their text is searched.
+//! The stored expressions of tables and domains that use routines or collations. They record no dependencies, so their text is
+//! searched.
 
 use std::sync::Arc;
 
 use sightline_analysis::routine::resolve_expr_calls;
+use sightline_context::collation::{has_collations, mentions};
 use sightline_context::query::QueryContext;
 use sightline_context::routine::{Lookup, has_routines};
-use sightline_storage::catalog::{IndexKey, TableDef, TypeBody, TypeDef};
+use sightline_storage::catalog::{IndexKey, TableDef, TenantCatalog, TypeBody, TypeDef};
 use sightline_syntax::parser;
 use sightline_types::ids::IndexId;
 use sightline_types::sql_type::SqlType;
@@ -41,7 +43,7 @@ pub fn list_routine_users(ctx: &QueryContext) -> Vec<(StoredExpr, u32)> {
         return users;
     }
     let shared = Arc::new(ctx.with_snapshot(ctx.snapshot.clone(), None));
-    let mut add = |text: &str, relation: (&str, &[(String, SqlType)]), user: &dyn Fn() -> StoredExpr| {
+    visit_expressions(catalog, &mut |text, relation, user| {
         // A routine is always named with its schema.
         let Some(Ok(expr)) = (text.contains('.') && text.contains('(')).then(|| parser::parse_expr(text)) else {
             return;
@@ -51,7 +53,35 @@ pub fn list_routine_users(ctx: &QueryContext) -> Vec<(StoredExpr, u32)> {
         oids.sort_unstable();
         oids.dedup();
         users.extend(oids.into_iter().map(|oid| (user(), oid)));
-    };
+    });
+    users
+}
+
+/// Each stored expression and index with each collation of a user that it names.
+pub fn list_collation_users(catalog: &TenantCatalog) -> Vec<(StoredExpr, u32)> {
+    let mut users = Vec::new();
+    if !has_collations(catalog) {
+        return users;
+    }
+    visit_expressions(catalog, &mut |text, _, user| {
+        users.extend(mentions::list_in_text(catalog, &[], text).into_iter().map(|oid| (user(), oid)));
+    });
+    for table in catalog.tables.values() {
+        for index in &table.indexes {
+            users.extend(
+                mentions::list_in_index(catalog, index)
+                    .into_iter()
+                    .map(|oid| (StoredExpr::Index(table.clone(), index.id), oid)),
+            );
+        }
+    }
+    users
+}
+
+/// Takes the text of an expression, the name and columns of its relation, and what describes it.
+type Visitor<'a> = &'a mut dyn FnMut(&str, (&str, &[(String, SqlType)]), &dyn Fn() -> StoredExpr);
+
+fn visit_expressions(catalog: &TenantCatalog, add: Visitor<'_>) {
     for table in catalog.tables.values() {
         let columns = table.columns.iter().map(|column| (column.name.clone(), column.ty.clone())).collect::<Vec<_>>();
         let relation = (table.name.as_str(), columns.as_slice());
@@ -86,5 +116,4 @@ pub fn list_routine_users(ctx: &QueryContext) -> Vec<(StoredExpr, u32)> {
             add(&check.expr, ("", &value[..]), &|| StoredExpr::DomainCheck(def.clone(), check.name.clone()));
         }
     }
-    users
 }

@@ -109,7 +109,10 @@ pub(super) fn list_probe_columns() -> Arc<[Column]> {
         ("latency", SqlType::Interval),
         ("missing", SqlType::Array(Box::new(SqlType::Text))),
     ];
-    columns.into_iter().map(|(name, ty)| Column { name: name.to_string(), ty, table: 0, number: 0 }).collect()
+    columns
+        .into_iter()
+        .map(|(name, ty)| Column { name: name.to_string(), ty, table: 0, number: 0, collation: None })
+        .collect()
 }
 
 /// Logs in, also while the breaker is open.

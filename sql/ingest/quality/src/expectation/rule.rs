@@ -12,7 +12,7 @@ use sightline_context::object::{Object, as_owner};
 use sightline_context::partition::build_constraint;
 use sightline_context::query::QueryContext;
 use sightline_plan::relation_function::cast_to;
-use sightline_plan::{compile, plan_expr};
+use sightline_plan::{compile, plan_table_expr};
 use sightline_session::exec::write::expect::EnforcedRule;
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
@@ -76,7 +76,7 @@ pub(super) fn compile_condition(
     table: &Arc<TableDef>,
 ) -> Result<Arc<dyn PhysicalExpr>> {
     let schema = DFSchema::try_from(owner.schema_of(table)).map_err(from_datafusion)?;
-    let condition = plan_expr(owner, &parser::parse_expr(condition)?, &schema)?;
+    let condition = plan_table_expr(owner, &parser::parse_expr(condition)?, &schema, table)?;
     // A bare NULL or string has no type yet.
     let is_boolean = condition.get_type(&schema).map_err(from_datafusion)? == DataType::Boolean;
     compile(owner, if is_boolean { condition } else { cast_to(condition, &SqlType::Boolean) }, &schema)

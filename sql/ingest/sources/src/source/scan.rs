@@ -113,7 +113,10 @@ pub(super) fn list_test_columns() -> Arc<[Column]> {
         ("latency", SqlType::Interval),
         ("first_error", SqlType::Text),
     ];
-    columns.into_iter().map(|(name, ty)| Column { name: name.to_string(), ty, table: 0, number: 0 }).collect()
+    columns
+        .into_iter()
+        .map(|(name, ty)| Column { name: name.to_string(), ty, table: 0, number: 0, collation: None })
+        .collect()
 }
 
 /// Connects, and decodes the first chunk. An error may quote a value that a mask hides, so only the owner may test.

@@ -484,8 +484,11 @@ impl<'a> Segment<'a> {
         );
         let ((columns, mut members), mut places) =
             (start(&steps.ctx, &sql).await?, Places::new(self.table.clone(), [].into_iter()));
-        let columns =
-            [&columns[..3], &[Column { name: "change".to_string(), ty: SqlType::Text, table: 0, number: 0 }]].concat();
+        let columns = [
+            &columns[..3],
+            &[Column { name: "change".to_string(), ty: SqlType::Text, table: 0, number: 0, collation: None }],
+        ]
+        .concat();
         let mut keep = |row: &[ArrayRef], change: &str| {
             let changes: ArrayRef =
                 Arc::new(StringViewArray::from_iter_values(std::iter::repeat_n(change, row[0].len())));

@@ -6,7 +6,10 @@ use super::*;
 use crate::sql_type::SqlType;
 
 fn columns(types: &[(&str, SqlType)]) -> Arc<[Column]> {
-    types.iter().map(|(n, t)| Column { name: n.to_string(), ty: t.clone(), table: 0, number: 0 }).collect()
+    types
+        .iter()
+        .map(|(n, t)| Column { name: n.to_string(), ty: t.clone(), table: 0, number: 0, collation: None })
+        .collect()
 }
 
 fn abc() -> Arc<[Column]> {

@@ -10,7 +10,7 @@ use datafusion::logical_expr::ExprSchemable;
 use datafusion::physical_plan::PhysicalExpr;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
-use sightline_plan::{assignment_cast, compile, plan_expr};
+use sightline_plan::{assignment_cast, compile, plan_table_expr};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
 use sightline_types::error::Result;
@@ -39,7 +39,7 @@ impl Generated {
             let nullable = schema.fields().iter().map(|f| f.as_ref().clone().with_nullable(true)).collect::<Vec<_>>();
             let df_schema = arrow::datatypes::Schema::new(nullable);
             let df_schema = DFSchema::try_from(df_schema).map_err(from_datafusion)?;
-            let planned = plan_expr(ctx, &parser::parse_expr(text)?, &df_schema)?;
+            let planned = plan_table_expr(ctx, &parser::parse_expr(text)?, &df_schema, table)?;
             let from = SqlType::of_field(&planned.to_field(&df_schema).map_err(from_datafusion)?.1);
             let cast = assignment_cast(planned, &from, &column.ty, &column.name)?;
             columns.push((position, compile(ctx, cast, &df_schema)?));

@@ -25,7 +25,7 @@ use sightline_context::protect::Readers;
 use sightline_context::query::QueryContext;
 use sightline_context::sequence;
 use sightline_functions::comparable::one_nan;
-use sightline_plan::{DomainChecks, assignment_cast, column_default, compile, evaluate, plan_expr};
+use sightline_plan::{DomainChecks, assignment_cast, column_default, compile, evaluate, plan_expr, plan_table_expr};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
 use sightline_types::codec::array::check_nesting;
@@ -179,7 +179,7 @@ impl Shape {
     /// Those of planning it; 42804 if it is no condition.
     pub(crate) fn filter(&mut self, condition: &ast::Expr) -> Result<()> {
         let schema = DFSchema::try_from(self.schema.as_ref().clone()).map_err(from_datafusion)?;
-        let planned = plan_expr(&self.ctx, condition, &schema)?;
+        let planned = plan_table_expr(&self.ctx, condition, &schema, &self.table)?;
         let ty = SqlType::of_field(&planned.to_field(&schema).map_err(from_datafusion)?.1);
         if !matches!(ty, SqlType::Boolean | SqlType::Unknown) {
             let text = format!("argument of WHERE must be type boolean, not type {ty}");
@@ -458,7 +458,7 @@ fn checks(ctx: &Arc<QueryContext>, table: &TableDef) -> Result<Vec<Check>> {
     }
     let schema = DFSchema::try_from(table.arrow_schema().as_ref().clone()).map_err(from_datafusion)?;
     let compiled = |text: &str| {
-        let planned = plan_expr(ctx, &parser::parse_expr(text)?, &schema)?;
+        let planned = plan_table_expr(ctx, &parser::parse_expr(text)?, &schema, table)?;
         compile(ctx, planned, &schema)
     };
     table.checks.iter().map(|c| Ok(Check { name: c.name.clone(), holds: compiled(&c.expr)? })).collect()

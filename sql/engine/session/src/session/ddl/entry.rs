@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use sightline_context::collation::mentions;
 use sightline_context::routine::{MODULE_KIND, Routine, is_routine};
 use sightline_storage::catalog::{
     AccessDef, Definition, IndexKey, ObjectDef, RoleDef, SchemaDef, SequenceDef, TableDef, TenantCatalog, TypeBody,
@@ -158,13 +159,15 @@ impl<'a> Entry<'a> {
         let mut oids = match self {
             Entry::Table(def) => {
                 let types = def.columns.iter().flat_map(|column| column.ty.users());
-                types.chain(def.foreign_keys.iter().map(|key| key.references.0)).collect()
+                let indexed = def.indexes.iter().flat_map(|index| mentions::list_in_index(catalog, index));
+                let collations = def.columns.iter().filter_map(|column| column.collation).chain(indexed);
+                types.chain(collations).chain(def.foreign_keys.iter().map(|key| key.references.0)).collect()
             }
             Entry::View(def) => {
                 def.columns.iter().flat_map(|(_, ty)| ty.users()).chain(def.depends_on.clone()).collect()
             }
             Entry::Sequence(def) => Vec::from_iter(def.owned_by.map(|owner| owner.table.0)),
-            Entry::Type(def) => def.uses(),
+            Entry::Type(def) => def.uses().into_iter().chain(def.collation()).collect(),
             Entry::Object(def) => def.depends_on().collect(),
             Entry::Role(def) => def.member_of.iter().map(|role| role.0).collect(),
             Entry::Access(def) => def.columns.iter().map(|_| def.object).collect(),
@@ -172,6 +175,7 @@ impl<'a> Entry<'a> {
         };
         let texts = self.list_texts();
         oids.extend(texts.iter().flat_map(|text| find_oids(catalog, text)));
+        oids.extend(texts.iter().flat_map(|text| mentions::list_in_text(catalog, &[], text)));
         // A routine lists all that it needs by OID.
         if !texts.is_empty() && !is_routine(catalog, self.oid()) {
             oids.extend(find_mentions(catalog, &texts));

@@ -11,6 +11,7 @@ use datafusion::sql::sqlparser::ast;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::indexes::part_names;
+use sightline_context::collation::{Collation, check_collatable};
 use sightline_context::error::from_datafusion;
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::resolve_relation;
@@ -32,7 +33,7 @@ use super::{check_unique, options, tablespace, too_many};
 use crate::answer::Answer;
 use crate::session::Session;
 use crate::statement::table::routines::qualify_routines;
-use crate::statement::{collation, done, names, no_block, table};
+use crate::statement::{done, names, no_block, table};
 
 pub(super) async fn run(session: &mut Session, create: &CreateIndex) -> Result<Answer> {
     if create.concurrently {
@@ -153,7 +154,7 @@ fn define(session: &mut Session, ctx: &Arc<QueryContext>, table: &TableDef, crea
     };
     for (part, made) in create.columns.iter().zip(expressions) {
         let (key, ty) = made?;
-        index.columns.push(column(method, part, key, &ty)?);
+        index.columns.push(column(ctx, method, part, key, &ty)?);
     }
     for part in &create.include {
         index.include.push(included(table, part)?.id);
@@ -162,11 +163,11 @@ fn define(session: &mut Session, ctx: &Arc<QueryContext>, table: &TableDef, crea
 }
 
 /// One part of the key.
-fn column(method: &Method, part: &IndexPart, key: IndexKey, ty: &SqlType) -> Result<IndexColumn> {
+fn column(ctx: &QueryContext, method: &Method, part: &IndexPart, key: IndexKey, ty: &SqlType) -> Result<IndexColumn> {
     let lacks = |what: &str| Error::unsupported(format!("access method \"{}\" does not support {what}", method.name));
-    if let Some(name) = &part.collation {
-        collation::check_name(name.trim_start_matches("pg_catalog.").trim_matches('"'))?;
-        collation::check_type(ty)?;
+    let collation = part.collation.as_ref().map(|name| Collation::resolve_text(ctx, name)).transpose()?;
+    if collation.is_some() {
+        check_collatable(ty)?;
     }
     method::check_type(method.name, ty, part.opclass.as_deref())?;
     if part.descending == Some(true) && !method.order {
@@ -181,7 +182,7 @@ fn column(method: &Method, part: &IndexPart, key: IndexKey, ty: &SqlType) -> Res
         descending,
         nulls_first: part.nulls_first.unwrap_or(descending),
         opclass: part.opclass.clone(),
-        collation: part.collation.clone(),
+        collation: collation.map(|found| found.format_stored_name(&ctx.snapshot.catalog)),
     })
 }
 

@@ -11,7 +11,7 @@ use futures::TryStreamExt;
 use sightline_context::query::QueryContext;
 use sightline_context::transient_relation::TransientRelation;
 use sightline_plan::{Planned, plan_query, run as run_plan};
-use sightline_storage::catalog::TableDef;
+use sightline_storage::catalog::{ColumnDef, TableDef};
 use sightline_syntax::parser;
 use sightline_syntax::words::ident;
 use sightline_types::column::Column;
@@ -41,7 +41,7 @@ impl Asked {
         ctx: &Arc<QueryContext>,
         items: Vec<(String, Expr)>,
         (table, name): (&TableDef, &str),
-        others: &[Other],
+        (others, sources): (&[Other], &[Column]),
         parameters: Bound<'_>,
     ) -> Result<Asked> {
         let (types, values) = match parameters {
@@ -49,14 +49,17 @@ impl Asked {
             Bound::Values(types, values) => (types.iter().cloned().map(Some).collect(), values.to_vec()),
         };
         let mut relations = vec![Relation { name: name.to_string(), def: table.clone() }];
-        for (qualifier, field) in others {
+        for (n, (qualifier, field)) in others.iter().enumerate() {
             let name = qualifier.as_ref().map_or("\u{2}beside", |q| q.table());
             if relations.len() == 1 || relations.last().is_some_and(|last| last.name != name) {
                 let def = TransientRelation::definition(name);
                 relations.push(Relation { name: name.to_string(), def });
             }
             let columns = relations.last_mut().map(|last| &mut last.def.columns);
-            columns.into_iter().for_each(|columns| columns.push(TransientRelation::column(field)));
+            let collation = sources.get(n).and_then(|source| source.collation);
+            columns
+                .into_iter()
+                .for_each(|columns| columns.push(ColumnDef { collation, ..TransientRelation::column(field) }));
         }
         Ok(Asked { ctx: ctx.clone(), items, relations, types, values })
     }

@@ -1,4 +1,4 @@
-//! Visits all SQL text in a tenant's catalog, so that it can follow a renamed enum label, type or tenant.
+//! Visits all SQL text in a tenant's catalog, so that it can follow a renamed enum label, type, collation or tenant.
 
 mod labels;
 mod names;
@@ -22,8 +22,8 @@ use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
 
 pub(super) use self::labels::follow_label;
-pub(super) use self::names::follow_type;
 pub use self::names::remove_tenant_qualifiers;
+pub(super) use self::names::{follow_collations, follow_type};
 
 /// The definition that a piece of SQL belongs to.
 pub struct Site<'a> {
@@ -54,6 +54,9 @@ pub trait Rewriter {
 
     /// Rewrites a value that is stored in its text form.
     fn rewrite_value(&self, _ty: &SqlType, _value: &mut String) {}
+
+    /// Rewrites a text that is only the name of a collation.
+    fn rewrite_collation(&self, _name: &mut String) {}
 
     /// Rewrites a text that is only the name of a type.
     fn rewrite_type(&mut self, site: &Site<'_>, name: &mut String) -> Result<()> {
@@ -133,6 +136,8 @@ fn rewrite_table(catalog: &TenantCatalog, old: &TableDef, rewriter: &mut dyn Rew
             rewriter.rewrite_sql(&site, text, &probes)?;
         }
     }
+    let keys = table.indexes.iter_mut().flat_map(|index| &mut index.columns);
+    keys.filter_map(|key| key.collation.as_mut()).for_each(|name| rewriter.rewrite_collation(name));
     let mut rewrite = |text: &mut String| rewriter.rewrite_sql(&site, text, &|t| vec![format!("{head}({t}) IS NULL")]);
     table.checks.iter_mut().try_for_each(|check| rewrite(&mut check.expr))?;
     for index in &mut table.indexes {

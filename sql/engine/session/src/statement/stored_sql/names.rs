@@ -1,8 +1,9 @@
-//! Carries a renamed type or tenant into stored SQL. The tokens show where such a name stands.
+//! Carries a renamed type, collation or tenant into stored SQL. The tokens show where such a name stands.
 
 use std::ops::Range;
 
 use sightline_context::catalog::qualified::replaced;
+use sightline_context::collation::{Collation, find_stored, mentions};
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::SYSTEM_SCHEMAS;
 use sightline_context::user_types;
@@ -63,6 +64,37 @@ fn is_cast_target(before: &[TokenWithSpan]) -> bool {
         depth >= 0
     });
     matches!(outside.nth(1), Some(Token::Word(word)) if matches!(word.keyword, Keyword::CAST | Keyword::TRY_CAST))
+}
+
+/// The changes of `catalog`, in which collations have new names or schemas. `before` still has the old ones.
+pub(crate) fn follow_collations(before: &QueryContext, catalog: &TenantCatalog) -> Result<Vec<Op>> {
+    rewrite_catalog(catalog, &mut CollationRename { before, after: catalog })
+}
+
+struct CollationRename<'a> {
+    before: &'a QueryContext,
+    after: &'a TenantCatalog,
+}
+
+impl CollationRename<'_> {
+    fn find_new_name(&self, oid: u32) -> Option<String> {
+        let name_in = |catalog: &TenantCatalog| Some(Collation::get(catalog, oid).ok()?.format_stored_name(catalog));
+        name_in(self.after).filter(|new| name_in(&self.before.snapshot.catalog).as_ref() != Some(new))
+    }
+}
+
+impl Rewriter for CollationRename<'_> {
+    fn rewrite_sql(&mut self, site: &Site<'_>, text: &mut String, _: BuildProbes<'_>) -> Result<()> {
+        let path = site.search_path.map_or_else(|| self.before.search_path(), <[String]>::to_vec);
+        *text = mentions::replace_names(&self.before.snapshot.catalog, &path, text, &|oid| self.find_new_name(oid));
+        Ok(())
+    }
+
+    fn rewrite_collation(&self, name: &mut String) {
+        if let Some(new) = find_stored(&self.before.snapshot.catalog, name).and_then(|oid| self.find_new_name(oid)) {
+            *name = new;
+        }
+    }
 }
 
 /// The changes that turn `tenant.schema.name` into `schema.name`, which means the same under any name of the tenant.

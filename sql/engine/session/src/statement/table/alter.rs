@@ -21,7 +21,7 @@ use sightline_plan::{evaluate, plan_expr, plan_query, run as run_plan};
 use sightline_storage::catalog::{IndexDef, PartitionExpr, TableDef, TableKind};
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
-use sightline_syntax::parser::definition::{AlterAction, AlterTable, Kind, Rename, RenameTo};
+use sightline_syntax::parser::definition::{AlterAction, AlterTable, Kind, Rename, RenameTo, Tuning};
 use sightline_syntax::words::{fold, ident, qualified_ident};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ColumnId, TableId};
@@ -128,6 +128,9 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
             AlterAction::ValidateConstraint(name) => constraints::validate(&mut table, name)?,
             AlterAction::AlterConstraint(key) => constraints::alter(&mut table, key)?,
             AlterAction::ClusterOn(index) => constraints::cluster_on(&mut table, index.as_deref())?,
+            AlterAction::Tune(name, Tuning::Collation(collation)) => {
+                retype::set_collation(&ctx, &mut table, name, collation)?
+            }
             AlterAction::Tune(name, how) => crate::statement::tuning::column(&table, name, how)?,
             AlterAction::AttachPartition(..) | AlterAction::DetachPartition { .. } => {
                 return Err(Error::internal("ATTACH or DETACH PARTITION is among other actions"));
@@ -150,6 +153,7 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
     layout::check(&table)?;
     if !rewrite.retyped.is_empty() {
         retype::index_types(&ctx, &mut table)?;
+        rewrite.wanted |= retype::reorders_constraints(&ctx, &old, &table);
     }
     if table == *old && !rewrite.wanted {
         return Ok(done("ALTER TABLE"));

@@ -9,6 +9,7 @@ use datafusion::sql::sqlparser::ast;
 use futures::TryStreamExt;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, Allowed, authorize};
+use sightline_context::collation::{choose_collation, inherit_collation};
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::{resolve_creation, resolve_temporary};
@@ -16,7 +17,7 @@ use sightline_context::sequence::reference;
 use sightline_context::table_columns::{SYSTEM_COLUMNS, add_column, add_plain_column, stored_name, stored_type};
 use sightline_context::user_types::sql_type_in;
 use sightline_functions::input::parse_text_styled;
-use sightline_plan::{assignment_cast, evaluate, plan_expr, run as run_plan};
+use sightline_plan::{assignment_cast, evaluate, plan_expr, plan_table_expr, run as run_plan};
 use sightline_storage::catalog::{CheckDef, ColumnDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_syntax::inspect::needs_type;
@@ -100,6 +101,7 @@ pub(crate) async fn create_as(
     for (n, column) in planned.columns.iter().enumerate() {
         let name = create.column_names.get(n).map_or_else(|| column.name.clone(), fold);
         add_plain_column(&mut table, name, stored_type(column))?;
+        table.columns[n].collation = inherit_collation(&ctx, column)?;
     }
     set_layout(&mut table, create)?;
     let name = (table.schema, table.name.clone());
@@ -252,11 +254,13 @@ pub(super) fn column_def(
         comment: None,
         identity: None,
         generated: None,
+        collation: None,
     };
     if serial.is_some() {
         made.serial(ctx, table, &mut def)?;
     }
     let mut defaults = usize::from(serial.is_some());
+    let mut collations = Vec::new();
     let mut checks = Vec::new();
     for option in &column.options {
         match &option.option {
@@ -281,7 +285,9 @@ pub(super) fn column_def(
                     );
                     return Err(Error::new(SqlState::SYNTAX_ERROR, text));
                 }
-                def.default = default_text(ctx, expr, &def.ty, &def.name)?;
+                let (value, collation) = crate::statement::collation::split_default(expr);
+                collations.extend(collation);
+                def.default = default_text(ctx, &value, &def.ty, &def.name)?;
             }
             ast::ColumnOption::Check(check) => {
                 let given = check.name.as_ref().or(option.name.as_ref()).map(fold);
@@ -289,10 +295,11 @@ pub(super) fn column_def(
             }
             ast::ColumnOption::Generated { .. } => {}
             ast::ColumnOption::Comment(text) if identity_options(text).is_some() => {}
-            ast::ColumnOption::Collation(name) => crate::statement::collation::check_for_column(name, &def.ty)?,
+            ast::ColumnOption::Collation(name) => collations.push(name.clone()),
             other => return Err(Error::unsupported(format!("the column option {other} is not supported"))),
         }
     }
+    def.collation = choose_collation(ctx, &collations, &def.ty)?;
     clauses.check(table, &def, defaults > 0)?;
     if let Some((always, options)) = &clauses.identity {
         made.identity(ctx, table, &mut def, *always, options)?;
@@ -448,7 +455,8 @@ pub(super) fn add_check(
 ) -> Result<String> {
     let schema = DFSchema::try_from(table.arrow_schema().as_ref().clone()).map_err(from_datafusion)?;
     let expr = &super::routines::qualify_routines(ctx, expr, Some(table))?;
-    let planned = plan_expr(ctx, expr, &schema).map_err(|e| placed(e, "check constraint", "check constraints"))?;
+    let planned =
+        plan_table_expr(ctx, expr, &schema, table).map_err(|e| placed(e, "check constraint", "check constraints"))?;
     let (_, field) = planned.to_field(&schema).map_err(from_datafusion)?;
     let ty = SqlType::of_field(&field);
     if ty != SqlType::Boolean && !matches!(planned, Expr::Literal(ScalarValue::Null, _)) {

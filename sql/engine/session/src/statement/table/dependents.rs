@@ -155,6 +155,9 @@ pub(super) fn shown(ctx: &QueryContext, oid: u32) -> String {
     if let Some(routine) = sightline_context::routine::describe_routine(ctx, oid) {
         return routine;
     }
+    if let Some(collation) = sightline_context::collation::describe_collation(ctx, oid) {
+        return collation;
+    }
     if catalog.sequence(SequenceId(oid)).is_some() {
         return format!("sequence {}", relation_shown(ctx, oid));
     }

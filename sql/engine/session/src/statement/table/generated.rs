@@ -11,7 +11,7 @@ use datafusion::sql::sqlparser::ast;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_passes::walk::Walk;
-use sightline_plan::{assignment_cast, plan_expr};
+use sightline_plan::{assignment_cast, plan_table_expr};
 use sightline_storage::catalog::{ColumnDef, TableDef};
 use sightline_syntax::words::fold;
 use sightline_syntax::{parser, walk};
@@ -47,7 +47,8 @@ fn check_one(ctx: &Arc<QueryContext>, table: &TableDef, column: &ColumnDef) -> R
             return Err(error.detail("A generated column cannot reference another generated column."));
         }
     }
-    let planned = plan_expr(ctx, &expr, &schema).map_err(|e| placed(e, one, "column generation expressions"))?;
+    let planned =
+        plan_table_expr(ctx, &expr, &schema, table).map_err(|e| placed(e, one, "column generation expressions"))?;
     let not_immutable = || wrong("generation expression is not immutable");
     if calls(&expr).iter().any(|name| sightline_context::catalog::is_never_immutable(name)) {
         return Err(not_immutable());

@@ -167,7 +167,13 @@ fn list_fields(call: &HypertableCall) -> Vec<(&'static str, SqlType)> {
 
 fn list_columns(call: &HypertableCall) -> Result<Vec<Column>> {
     let fields = list_fields(call);
-    let column = |name: &str, ty: &SqlType| Column { name: name.to_owned(), ty: ty.clone(), table: 0, number: 0 };
+    let column = |name: &str, ty: &SqlType| Column {
+        name: name.to_owned(),
+        ty: ty.clone(),
+        table: 0,
+        number: 0,
+        collation: None,
+    };
     match (&call.output, fields.as_slice()) {
         (Output::Value(name), [(_, ty)]) => Ok(vec![column(name, ty)]),
         (Output::Value(name), _) => Ok(vec![column(name, &SqlType::Text)]),

@@ -6,6 +6,7 @@ use sightline_context::answer::Notice;
 use sightline_context::authorize::privileges::{Object as Granted, has};
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::relation;
+use sightline_context::collation::list_view_collations;
 use sightline_context::masking::has_masks;
 use sightline_context::protect::policy::RowSecurity;
 use sightline_context::query::{QueryContext, Relation};
@@ -64,6 +65,11 @@ impl<'a> Template<'a> {
             Ok(Relation::View(view)) => {
                 check_select(Granted::view(&view), "view")?;
                 let mut table = of_columns(&name, view.columns.iter().map(|(name, ty)| storable(name, ty)))?;
+                for (column, collation) in
+                    table.columns.iter_mut().zip(list_view_collations(&ctx.snapshot.catalog, &view))
+                {
+                    column.collation = collation;
+                }
                 for (number, text) in &view.column_comments {
                     let commented = table.columns.iter_mut().filter(|column| column.id.0 == *number);
                     commented.for_each(|column| column.comment = Some(text.clone()));
@@ -108,6 +114,7 @@ impl<'a> Template<'a> {
                 stored_name: stored_name(&column.name, id, true),
                 name: column.name.clone(),
                 ty: column.ty.clone(),
+                collation: column.collation,
                 not_null: column.not_null,
                 default: self.copy(LikeOption::Defaults, &column.default),
                 generated: self.copy(LikeOption::Generated, &column.generated),
@@ -169,7 +176,10 @@ impl<'a> Template<'a> {
 
 /// A column of a view or of the catalog, in a type that tables can have.
 fn storable(name: &str, ty: &SqlType) -> (String, SqlType) {
-    (name.to_string(), stored_type(&Column { name: String::new(), ty: ty.clone(), table: 0, number: 0 }))
+    (
+        name.to_string(),
+        stored_type(&Column { name: String::new(), ty: ty.clone(), table: 0, number: 0, collation: None }),
+    )
 }
 
 fn list_options(sequence: &SequenceDef) -> Vec<SequenceOption> {

@@ -323,6 +323,19 @@ fn refuse_drop(reader: &str, table: &TableDef, column: &str) -> Error {
     still_needed(&column, &[format!("{reader} depends on {column}")]).hint(format!("Change or drop {reader} first."))
 }
 
+/// The OIDs of the views that read a column.
+pub(super) fn list_column_views(ctx: &QueryContext, table: &TableDef, name: &str) -> Result<Vec<u32>> {
+    let (position, mut oids) = (table.columns.iter().position(|column| column.name == name), Vec::new());
+    for view in list_views(ctx, table.id.0) {
+        let unchanged = ColumnRename { relation: table.id.0, old: name, new: name };
+        let uses = Reader::of_view(ctx, view)?.find_uses(&view.query, unchanged)?;
+        if uses.is_named() || position.is_some_and(|position| uses.reads(position)) {
+            oids.push(view.id.0);
+        }
+    }
+    Ok(oids)
+}
+
 /// Fails with 2BP01 if a view needs a column that ALTER TABLE has dropped.
 pub(super) fn check_dropped_columns(
     before: &QueryContext,

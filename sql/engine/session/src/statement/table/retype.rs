@@ -9,7 +9,9 @@ use datafusion::common::DFSchema;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::logical_expr::{Expr, ExprSchemable};
 use datafusion::sql::sqlparser::ast;
+use sightline_context::collation::choose_collation;
 use sightline_context::error::from_datafusion;
+use sightline_context::partition::is_partitioned;
 use sightline_context::query::QueryContext;
 use sightline_passes::walk::WalkNested;
 use sightline_plan::{assignable, plan_expr, plan_query};
@@ -84,8 +86,34 @@ pub(super) fn retype(
     }
     rewrite.wanted |= using.is_some() || !widens(&column.ty, &new) || partitions_by(table, column.id);
     rewrite.retyped.push((column.id, using.cloned()));
+    table.columns[at].collation = choose_collation(ctx, &[], &new)?;
     table.columns[at].ty = new;
     Ok(())
+}
+
+/// The COLLATE clause of a column that has got its new type.
+///
+/// # Errors
+/// 42704, 42804.
+pub(super) fn set_collation(
+    ctx: &QueryContext,
+    table: &mut TableDef,
+    name: &str,
+    collation: &ast::ObjectName,
+) -> Result<()> {
+    if let Some(column) = table.columns.iter_mut().find(|column| column.name == name) {
+        column.collation = choose_collation(ctx, std::slice::from_ref(collation), &column.ty)?;
+    }
+    Ok(())
+}
+
+/// Whether a column has another collation, under which the rows may violate a condition of the table or of a partition.
+pub(super) fn reorders_constraints(ctx: &QueryContext, old: &TableDef, table: &TableDef) -> bool {
+    let has_conditions = !table.checks.is_empty()
+        || table.unique_indexes().any(|index| index.predicate.is_some() || index.key_columns().is_none())
+        || is_partitioned(&ctx.snapshot.catalog, table.id);
+    has_conditions
+        && old.columns.iter().any(|was| table.column_by_id(was.id).is_some_and(|now| now.collation != was.collation))
 }
 
 /// Refuses what needs a cast that nobody wrote.

@@ -36,18 +36,19 @@ pub(crate) fn qualify_routines(ctx: &Arc<QueryContext>, expr: &Expr, table: Opti
     Ok(qualify_over(ctx, expr, table)?.0)
 }
 
-/// Gives the routines in the expressions of generated columns their schemas.
+/// Gives the routines and collations in the expressions of generated columns their schemas.
 ///
 /// # Errors
 /// 42P17 unless they are immutable.
 pub(super) fn qualify_generated(ctx: &Arc<QueryContext>, table: &mut TableDef) -> Result<()> {
-    for position in (0..table.columns.len()).filter(|_| has_routines(&ctx.snapshot.catalog)) {
+    for position in 0..table.columns.len() {
         let Some(text) = &table.columns[position].generated else { continue };
-        let (expr, routines) = qualify_over(ctx, &parser::parse_expr(text)?, Some(table))?;
+        let written = parser::parse_expr(text)?;
+        let (expr, routines) = qualify_over(ctx, &written, Some(table))?;
         if routines.iter().any(|routine| routine.attributes.volatility != Volatility::Immutable) {
             return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "generation expression is not immutable"));
         }
-        if !routines.is_empty() {
+        if expr != written {
             table.columns[position].generated = Some(expr.to_string());
         }
     }
@@ -59,7 +60,7 @@ fn describe_object(ctx: &QueryContext, oid: u32) -> String {
     catalog.user_type(TypeId(oid)).map_or_else(|| shown(ctx, oid), |def| format!("type {}", catalog.sql_type(def)))
 }
 
-fn describe_expression(ctx: &QueryContext, expr: &StoredExpr) -> String {
+pub(super) fn describe_expression(ctx: &QueryContext, expr: &StoredExpr) -> String {
     let owner = describe_object(ctx, expr.owner_oid());
     match expr {
         StoredExpr::Default(_, column) => format!("default value for column {column} of {owner}"),
@@ -159,7 +160,7 @@ pub(crate) fn release_types(session: &mut Session, ctx: &QueryContext, types: &[
 }
 
 /// Removes a stored expression from the current definition of its table or domain.
-fn drop_expression(session: &mut Session, expr: &StoredExpr) -> Result<()> {
+pub(super) fn drop_expression(session: &mut Session, expr: &StoredExpr) -> Result<()> {
     let ctx = session.context()?;
     let (catalog, allowed) = (&ctx.snapshot.catalog, authorize(&ctx.identity, Action::OwnSession)?);
     if let Some(old) = catalog.user_type(TypeId(expr.owner_oid())) {

@@ -1,6 +1,7 @@
 //! Domains: CREATE and ALTER (<https://www.postgresql.org/docs/15/sql-createdomain.html>,
 //! <https://www.postgresql.org/docs/15/sql-alterdomain.html>).
 
+use sightline_context::collation::choose_collation;
 use sightline_context::masking::{list_masked, refuse_masked};
 use sightline_context::protect::privacy::check_unbound;
 use std::ops::ControlFlow;
@@ -41,15 +42,19 @@ pub(crate) fn create(session: &mut Session, create: &CreateDomain) -> Result<Ans
         },
         _ => None,
     };
-    let mut def = DomainDef { base, not_null: false, default: None, checks: Vec::new() };
+    let mut def = DomainDef { base, collation: None, not_null: false, default: None, checks: Vec::new() };
     let domain = names::last(&create.name);
-    let (mut default, mut nullable) = (None, None);
+    let (mut default, mut nullable, mut collations) = (None, None, Vec::new());
     for option in &create.options {
         match option {
             DomainOption::Default(_) if default.is_some() => {
                 return Err(Error::new(SqlState::SYNTAX_ERROR, "multiple default expressions"));
             }
-            DomainOption::Default(expr) => default = Some(expr),
+            DomainOption::Default(expr) => {
+                let (value, collation) = crate::statement::collation::split_default(expr);
+                collations.extend(collation);
+                default = Some(value);
+            }
             DomainOption::Null | DomainOption::NotNull => {
                 let not_null = matches!(option, DomainOption::NotNull);
                 if nullable.is_some_and(|n| n != not_null) {
@@ -58,12 +63,13 @@ pub(crate) fn create(session: &mut Session, create: &CreateDomain) -> Result<Ans
                 nullable = Some(not_null);
             }
             DomainOption::Check(..) => {}
-            DomainOption::Collate(name) => crate::statement::collation::check_for_domain(name, &def.base)?,
+            DomainOption::Collate(name) => collations.push(name.clone()),
             DomainOption::Refused(message) => return Err(Error::new(SqlState::SYNTAX_ERROR, *message)),
         }
     }
     def.not_null = nullable.unwrap_or_default();
-    def.default = match default {
+    def.collation = choose_collation(&ctx, &collations, &def.base)?;
+    def.default = match &default {
         Some(expr) => table::default_text(&ctx, expr, &def.base, &domain)?,
         None => inherited,
     };

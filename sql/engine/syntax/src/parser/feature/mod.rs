@@ -1,6 +1,7 @@
 //! Statements that a registered feature runs. Each file parses the statements of one feature.
 
 pub mod backup;
+pub mod collation;
 pub mod credential;
 pub mod default_roles;
 pub mod encryption;
@@ -86,6 +87,7 @@ type Parsed = Result<Option<Arc<dyn FeatureStatement>>, ParserError>;
 
 const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     backup::parse_statement,
+    collation::parse_statement,
     credential::parse_statement,
     default_roles::parse_statement,
     encryption::parse_statement,

@@ -9,20 +9,25 @@ use arrow::datatypes::{DataType, Date32Type};
 use datafusion::common::DFSchema;
 use datafusion::sql::sqlparser::ast;
 use sightline_context::authorize::{Action, Allowed, authorize};
+use sightline_context::collation::{Collation, DEFAULT, check_collatable, report_indeterminate};
 use sightline_context::error::from_datafusion;
 use sightline_context::partition::{Bound, KeyPart, Limit, PartitionKey, Strategy, is_partition};
 use sightline_context::query::QueryContext;
 use sightline_context::stored::Stored;
 use sightline_functions::postgres::partition_hash::hash_partition_keys;
+use sightline_plan::plan_collated_expr;
 use sightline_storage::catalog::index::INDEX_COLUMNS_MAX;
 use sightline_storage::catalog::{IndexKey, PartitionExpr, TableDef};
+use sightline_storage::cluster::CONSTRAINTS_LEVEL;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::definition::CreateTable;
 use sightline_syntax::parser::index::{IndexPart, PartOf};
+use sightline_syntax::parser::parse_expr;
 use sightline_syntax::parser::partition::PartitionKeyClause;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ColumnId, TableId};
+use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
 
 use super::attach::{add_partition, load_level};
@@ -126,9 +131,20 @@ fn define_key(ctx: &Arc<QueryContext>, table: &TableDef, clause: &PartitionKeyCl
         let text = format!("cannot partition using more than {INDEX_COLUMNS_MAX} columns");
         return Err(Error::new(SqlState::TOO_MANY_COLUMNS, text));
     }
-    let mut key = PartitionKey { strategy, parts: Vec::new(), derives_layout: table.partition_by.is_empty() };
-    for part in &clause.parts {
-        let part = define_part(ctx, table, part)?;
+    let mut key = PartitionKey {
+        strategy,
+        parts: Vec::new(),
+        derives_layout: table.partition_by.is_empty(),
+        collations: Vec::new(),
+    };
+    for written in &clause.parts {
+        let mut part = define_part(ctx, table, written)?;
+        key.collations.push(collate_part(
+            ctx,
+            table,
+            &mut part,
+            written.collation.as_deref().filter(|_| strategy == Strategy::Range),
+        )?);
         let ty = part.find_type(table);
         index::method::check_type("btree", &ty, None)?;
         let is_supported = match strategy {
@@ -142,7 +158,44 @@ fn define_key(ctx: &Arc<QueryContext>, table: &TableDef, clause: &PartitionKeyCl
         }
         key.parts.push(part);
     }
+    if key.collations.iter().all(Option::is_none) {
+        key.collations.clear();
+    }
     Ok(key)
+}
+
+/// Returns the collation of a part. A COLLATE clause that changes its order becomes a part of its expression.
+fn collate_part(
+    ctx: &Arc<QueryContext>,
+    table: &TableDef,
+    part: &mut KeyPart,
+    clause: Option<&str>,
+) -> Result<Option<u32>> {
+    let (catalog, ty) = (&ctx.snapshot.catalog, part.find_type(table));
+    let sql = match &*part {
+        KeyPart::Column(id) => {
+            quote_ident(table.column_by_id(ColumnId(*id)).map_or("", |column| &column.name)).into_owned()
+        }
+        KeyPart::Expression { sql, .. } => format!("({sql})"),
+    };
+    let schema = DFSchema::try_from(table.arrow_schema()).map_err(from_datafusion)?;
+    let columns = Vec::from_iter(table.columns.iter().map(|column| column.collation));
+    let (_, derived) = plan_collated_expr(ctx, &parse_expr(&sql)?, &schema, &columns)?;
+    let mut chosen = Collation::get(catalog, derived.unwrap_or(DEFAULT)).ok();
+    if let Some(name) = clause {
+        let named = Collation::resolve_text(ctx, name)?;
+        check_collatable(&ty)?;
+        if chosen.as_ref().is_none_or(|own| own.find_language() != named.find_language()) {
+            let sql = format!("{sql} COLLATE {}", named.format_stored_name(catalog));
+            (*part, chosen) = (KeyPart::Expression { sql, type_oid: ty.base().oid() }, Some(named));
+        }
+    }
+    let chosen = chosen
+        .ok_or_else(|| report_indeterminate("could not determine which collation to use for partition expression"))?;
+    if chosen.find_language().is_some() {
+        ctx.meta.require_level(CONSTRAINTS_LEVEL)?;
+    }
+    Ok((chosen.id != DEFAULT).then_some(chosen.id))
 }
 
 fn can_hash(ty: &SqlType) -> bool {

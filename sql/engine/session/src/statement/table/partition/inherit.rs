@@ -70,7 +70,11 @@ fn check_inherited(parent: &TableDef, old: &TableDef, new: &TableDef) -> Result<
         let name = &column.name;
         return Err(invalid_definition(match new.column(name) {
             None => format!("cannot drop inherited column \"{name}\""),
-            Some(own) if own.ty != column.ty || own.generated.is_some() != column.generated.is_some() => {
+            Some(own)
+                if own.ty != column.ty
+                    || own.collation != column.collation
+                    || own.generated.is_some() != column.generated.is_some() =>
+            {
                 format!("cannot alter inherited column \"{name}\"")
             }
             Some(own) if column.not_null && !own.not_null => {
@@ -105,7 +109,7 @@ fn check_key_columns(key: &PartitionKey, old: &TableDef, new: &TableDef) -> Resu
     for column in &old.columns {
         let verb = match new.column_by_id(column.id) {
             None => "drop",
-            Some(now) if now.ty != column.ty => "alter",
+            Some(now) if now.ty != column.ty || now.collation != column.collation => "alter",
             Some(_) => continue,
         };
         for part in &key.parts {
@@ -182,6 +186,7 @@ fn follow_columns(
         };
         is_retyped |= own.ty != column.ty;
         own.ty = column.ty.clone();
+        own.collation = column.collation;
         if was.not_null != column.not_null {
             own.not_null = column.not_null;
         }
