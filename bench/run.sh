@@ -12,8 +12,8 @@ packages=(duckdb==2.0.0 datafusion 'psycopg[binary]' tpchgen-cli pyarrow numpy)
 script=${1:-}
 case ${1:-} in
 http) script=http_api ;;
-tpch | groups | analyst | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
-ingest | dml | disk | fresh | connect | point | dashboard | application | ageing | catalog | watch | cluster | campaign | encryption | erasure) ;;
+tpch | groups | analyst | collation | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
+ingest | dml | foreign_keys | disk | fresh | connect | point | dashboard | application | ageing | catalog | watch | cluster | campaign | encryption | erasure) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
 sources) packages+=(confluent-kafka) ;;
@@ -35,6 +35,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'encryption queries on an encrypted server, beside a plain one; or name the sets'
     echo 'erasure ERASE beside DELETE and VACUUM FULL in PostgreSQL 15, and the CPU of idle tenants; or name the parts'
     echo 'policies TPC-H under row policies, beside the owner of the tables and a role that is exempt'
+    echo 'collation a sort of 5 million Chinese names by pinyin, beside PostgreSQL 15'
     echo 'planning statements with thousands of conditions, aggregates, values or branches, beside PostgreSQL 15'
     echo 'load    1,000 connections and 1,000 statements a second for 10 minutes, then beyond capacity'
     echo 'neighbours the P95 of one tenant beside another with 200 heavy queries, and alone'
@@ -42,6 +43,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'backup  BACKUP and RESTORE of 10 GB, beside a plain copy'
     echo 'ingest  COPY in csv and durable INSERTs of 100 rows and of one, beside PostgreSQL 15'
     echo 'dml     upserts, updates and deletes by key, and scans after them, beside PostgreSQL 15 and DuckDB'
+    echo 'foreign_keys COPY with two enforced foreign keys, and a cascading delete, beside PostgreSQL 15'
     echo 'disk    bytes of hits, events and lineitem on disk, beside DuckDB and Parquet'
     echo 'connect connections beside PostgreSQL 15: memory of each, connects a second, results as a stream, cancel'
     echo 'point   one row by its key, prepared and simple, at 1, 16 and 64 clients, beside PostgreSQL 15'
