@@ -1,0 +1,12 @@
+CREATE COLLATION numbered (provider = icu, locale = 'und-u-kn');
+CREATE DOMAIN surname AS text COLLATE "zh_CN.utf8";
+CREATE EXTENSION hstore;
+CREATE TABLE people (code text COLLATE numbered PRIMARY KEY, name surname, seat int UNIQUE INITIALLY DEFERRED);
+CREATE TABLE orders (person text REFERENCES people ON DELETE CASCADE ENFORCED, tags hstore, price money);
+CREATE TABLE visits (person text REFERENCES people NOT ENFORCED);
+INSERT INTO people VALUES ('9', '陈', 1), ('10', '张', 2), ('11', '李', 3);
+INSERT INTO orders VALUES ('9', 'a=>1, 键=>NULL', -1234.5), ('11', '', 0);
+OPTIMIZE TABLE orders;
+INSERT INTO orders VALUES ('10', 'b=>2', 1);
+INSERT INTO visits VALUES ('99');
+DELETE FROM people WHERE code = '11';
