@@ -113,7 +113,7 @@ fn needs_full_match(check: &Check) -> bool {
 /// The condition that a key of `k` needs a referenced row and has none.
 fn build_missing(check: &Check, reference: &Reference) -> String {
     let separator = if needs_full_match(check) { " OR " } else { " AND " };
-    let is_set = join_columns(&reference.columns, separator, |_, key| format!("NOT ({key} IS NULL)"));
+    let is_set = join_columns(&reference.columns, separator, |_, key| format!("({key} IS DISTINCT FROM NULL)"));
     let (table, same) =
         (ident(&plain_name(reference.table.id)), match_reference(check.list_columns(), &reference.columns, false));
     format!("({is_set}) AND NOT EXISTS (SELECT 1 FROM {table} AS t WHERE {same})")
@@ -209,7 +209,7 @@ async fn refuse_duplicates(ctx: &QueryContext, check: &Check) -> Result<()> {
         source += &format!(" JOIN (SELECT DISTINCT {list} FROM {keys} AS k) AS k ON {same}");
         (ctx, filter) = (bound, check.keys.build_filter(columns, columns)?);
     } else if !index.nulls_not_distinct {
-        filter.sql = join_columns(columns, " AND ", |column, _| format!("{column} IS NOT NULL"));
+        filter.sql = join_columns(columns, " AND ", |column, _| format!("({column} IS DISTINCT FROM NULL)"));
     }
     let sql = format!(
         "SELECT {} FROM {source} WHERE {} GROUP BY {} HAVING count(*) > 1 LIMIT 1",

@@ -107,6 +107,15 @@ fn new_type(session: &mut Session, name: &ast::ObjectName, body: TypeBody) -> Re
 pub(super) async fn alter(session: &mut Session, alter: &AlterType) -> Result<Answer> {
     let ctx = session.context()?;
     let old = named(&ctx, &alter.name, Kind::Type)?;
+    let is_stored =
+        ctx.snapshot.catalog.tables.values().flat_map(|t| &t.columns).any(|c| c.ty.users().contains(&old.id.0));
+    if is_stored && alter.actions.len() > 1 {
+        // Views and defaults are checked after each action, or a new attribute would silently take a dropped one's place.
+        for action in alter.actions.clone() {
+            Box::pin(self::alter(session, &AlterType { name: alter.name.clone(), actions: vec![action] })).await?;
+        }
+        return Ok(done("ALTER TYPE"));
+    }
     let allowed = authorize(&ctx.identity, Action::ChangeType(&old))?;
     let mut def = (*old).clone();
     for action in &alter.actions {

@@ -286,7 +286,8 @@ fn shown(index: &IndexDef, relation: &str) -> String {
 
 /// Keys that come more than once among the new rows.
 fn twice(table: &TableDef, index: &IndexDef) -> String {
-    let whole = names(index).iter().map(|n| format!("n.{n} IS NOT NULL")).collect::<Vec<_>>().join(" AND ");
+    // IS NOT NULL would skip a composite value with a NULL field.
+    let whole = names(index).iter().map(|n| format!("(n.{n} IS DISTINCT FROM NULL)")).collect::<Vec<_>>().join(" AND ");
     let whole = if index.nulls_not_distinct { String::new() } else { format!(" WHERE {whole}") };
     let grouped = names(index).iter().map(|n| format!("n.{n}")).collect::<Vec<_>>().join(", ");
     let (shown, keys) = (shown(index, "n"), keys(table, index, &ident(&written_name(table.id))));

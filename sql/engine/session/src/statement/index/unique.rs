@@ -67,7 +67,7 @@ fn query(rows: &str, table: &TableDef, index: &IndexDef) -> String {
     let shown = names.iter().map(|n| format!("{n}::text")).collect::<Vec<_>>().join(", ");
     let filter = index.predicate.as_ref().map(|p| format!(" WHERE {p}")).unwrap_or_default();
     // A key with a NULL in it equals none.
-    let whole = names.iter().map(|n| format!("{n} IS NOT NULL")).collect::<Vec<_>>().join(" AND ");
+    let whole = names.iter().map(|n| format!("({n} IS DISTINCT FROM NULL)")).collect::<Vec<_>>().join(" AND ");
     let whole = if index.nulls_not_distinct { String::new() } else { format!(" WHERE {whole}") };
     let names = names.join(", ");
     format!(

@@ -554,7 +554,7 @@ fn repeated(table: &TableDef, arbiter: &Arbiter, given: &str) -> String {
     let (equals, whole) = match arbiter.nulls_not_distinct {
         true => ("IS NOT DISTINCT FROM", String::new()),
         false => {
-            let whole = names.iter().map(|n| format!("{n} IS NOT NULL")).collect::<Vec<_>>().join(" AND ");
+            let whole = names.iter().map(|n| format!("({n} IS DISTINCT FROM NULL)")).collect::<Vec<_>>().join(" AND ");
             ("=", format!(" WHERE {whole}"))
         }
     };

@@ -10,15 +10,16 @@ use sightline_context::error::from_datafusion;
 use sightline_context::masking::check_clearance;
 use sightline_context::query::QueryContext;
 use sightline_functions::numeric::cast_array;
-use sightline_storage::catalog::{ColumnDef, TableDef, TableKind, TypeBody, TypeDef};
+use sightline_plan::plan_query;
+use sightline_storage::catalog::{ColumnDef, TableDef, TableKind, TypeBody, TypeDef, ViewDef};
 use sightline_storage::command::Op;
-use sightline_syntax::parser::parse_expr;
 use sightline_syntax::parser::user_type::TypeAction;
+use sightline_syntax::parser::{self, parse_expr};
 use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
 
 use super::rewrite::Rewrite;
-use super::{check_views, default_text, retype};
+use super::{check_views, default_text, dependent_views, retype};
 use crate::session::Session;
 use crate::statement::index::check_unique;
 
@@ -111,9 +112,20 @@ pub(crate) async fn follow_attributes(
     for table in tables.iter().filter(|table| catalog.find_root(table.id) == table.id) {
         rewrite_table(session, before, table, &change).await?;
     }
-    check_views(&session.context()?, &Vec::from_iter(tables.iter().map(|table| table.id.0)), |view| {
-        refuse(&view.name).hint("Drop the view first, and create it again afterwards.")
-    })
+    let (after, oids) = (session.context()?, Vec::from_iter(tables.iter().map(|table| table.id.0)));
+    let refuse_view = |view: &ViewDef| refuse(&view.name).hint("Drop the view first, and create it again afterwards.");
+    check_views(&after, &oids, refuse_view)?;
+    // Under `(value).*`, a new attribute would shift the view's later columns.
+    for view in dependent_views(&after, &oids) {
+        if count_columns(before, &view)? != count_columns(&after, &view)? {
+            return Err(refuse_view(&view));
+        }
+    }
+    Ok(())
+}
+
+fn count_columns(ctx: &QueryContext, view: &ViewDef) -> Result<usize> {
+    Ok(plan_query(&Arc::new(ctx.of_view(view)?), &parser::query(&view.query)?, &[])?.columns.len())
 }
 
 async fn rewrite_table(
