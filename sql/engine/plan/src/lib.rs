@@ -195,6 +195,7 @@ fn plan_here(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<Sql
         false => ResolvedNames::default(),
     };
     rewrite::name_ctids(ctx, &path, &mut query);
+    collation::declared::mark_parameters(&ctx.snapshot.catalog, &mut query, declared);
     rewrite::cast_parameters(&mut query, declared);
     let learned = rewrite::rewrite(&mut query, &meanings);
     let count = learned.count.max(declared.len());

@@ -282,7 +282,8 @@ impl ContextProvider for Provider<'_> {
             return None;
         }
         let marker = crate::collation::marker::find_function(name);
-        self.scope.collations.record(marker.is_some() || domains::find_collation(self.ctx, name).is_some());
+        let declared = crate::collation::declared::find_result_collation(self.ctx, name);
+        self.scope.collations.record(marker.is_some() || declared.is_some());
         marker
             .or_else(|| transaction_time::session_function(self.ctx, name))
             .or_else(|| self.routines.find_scalar(name))

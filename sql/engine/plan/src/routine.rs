@@ -29,7 +29,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast::{self, TableFactor, Visit};
 
-use crate::collation::seal;
+use crate::collation::{declared, seal};
 use crate::function::transaction_time;
 use crate::links;
 use crate::provider::Provider;
@@ -348,7 +348,15 @@ impl RelationPlanner for RelationCalls {
     ) -> datafusion::common::Result<RelationPlanning> {
         let call = if let TableFactor::Function { name, .. } = &relation { BoundCall::of(name) } else { None };
         let Some(call) = call else { return Ok(RelationPlanning::Original(Box::new(relation))) };
-        let plan = |inner: &CallScope, routine: &Routine| (self.plan)(inner, routine, &call, relation, context);
+        let plan = |inner: &CallScope, routine: &Routine| {
+            let mut planned = (self.plan)(inner, routine, &call, relation, context)?;
+            let collations = declared::list_result_collations(&inner.ctx, routine, &call)?;
+            if collations.iter().any(Option::is_some) {
+                self.scope.names.collations.record(true);
+                planned.plan = declared::mark_columns(planned.plan, &collations)?;
+            }
+            Ok(planned)
+        };
         Ok(RelationPlanning::Planned(Box::new(enter_call(&self.scope, &call, 1, plan).map_err(to_datafusion)?)))
     }
 }

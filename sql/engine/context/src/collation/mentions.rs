@@ -18,6 +18,8 @@ use crate::query::QueryContext;
 
 /// How a name begins once it is bound. The OID follows.
 const BOUND: &str = "\u{1}collation ";
+/// The second part of a bound name that is only as strong as the collation of a column.
+const IMPLICIT: &str = "implicit";
 
 /// Replaces a name by its OID, for the steps of planning that have no search path. An unknown name stays.
 pub(crate) fn bind_name(catalog: &TenantCatalog, path: &[String], name: &mut ObjectName) {
@@ -29,6 +31,16 @@ pub(crate) fn bind_name(catalog: &TenantCatalog, path: &[String], name: &mut Obj
 /// The OID that a name was bound to.
 pub fn find_bound(name: &ObjectName) -> Option<u32> {
     name.0.first()?.as_ident()?.value.strip_prefix(BOUND)?.parse().ok()
+}
+
+/// The name by which COLLATE gives a parameter or a variable its implicit collation.
+pub fn build_implicit_name(oid: u32) -> ObjectName {
+    vec![Ident::with_quote('"', format!("{BOUND}{oid}")), Ident::new(IMPLICIT)].into()
+}
+
+/// Whether a bound name comes from [`build_implicit_name`].
+pub fn is_implicit(name: &ObjectName) -> bool {
+    name.0.get(1).and_then(|part| part.as_ident()).is_some_and(|part| part.value == IMPLICIT)
 }
 
 /// Gives the users' collations in an expression their schemas, so that it can be stored without a search path.

@@ -21,8 +21,8 @@ use sightline_types::sql_type::SqlType;
 
 use super::derivation::Derivation;
 use super::keys::{assign_type, decode_key, find_type};
-use super::{Inputs, Lowering, marker};
-use crate::datatype::{domains, row_values};
+use super::{Inputs, Lowering, declared, marker};
+use crate::datatype::row_values;
 
 /// What is known of an operand.
 #[derive(Clone, Default)]
@@ -95,16 +95,16 @@ impl Lowering<'_> {
                 let results = given[usize::from(case.expr.is_some())..].chunks(2).filter_map(<[_]>::last);
                 self.combine(&Vec::from_iter(results.copied()))?
             }
-            Expr::ScalarFunction(call) if let Some(oid) = marker::find_collation(call.name()) => {
+            Expr::ScalarFunction(call) if let Some(marked) = marker::find_collation(call.name()) => {
                 *expr = call.args.swap_remove(0);
                 find_type(expr, &inputs.schema)?.iter().try_for_each(check_collatable).map_err(to_datafusion)?;
-                return Ok(Derivation::Explicit(oid));
+                return Ok(marked);
             }
             Expr::ScalarFunction(call) if call.name() == marker::COLLATION_FOR => {
                 *expr = lit(ScalarValue::Utf8View(self.name_collation(&call.args[0], given[0], inputs)?));
                 Derivation::Default
             }
-            Expr::ScalarFunction(call) if let Some(oid) = domains::find_collation(self.ctx, call.name()) => {
+            Expr::ScalarFunction(call) if let Some(oid) = declared::find_result_collation(self.ctx, call.name()) => {
                 Derivation::Implicit(oid)
             }
             Expr::ScalarFunction(call) => {

@@ -7,6 +7,7 @@
 //!
 //! The pass runs only if the planner has met a collation, which [`Usage`] records.
 
+pub(crate) mod declared;
 mod derivation;
 mod exprs;
 mod keys;

@@ -12,7 +12,7 @@ use sightline_syntax::parser::utility::Transaction;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
-use self::sql::{Bound, Datum, Row};
+use self::sql::{Bound, Datum, Mention, Row};
 use crate::answer::Answer;
 use crate::session::Session;
 
@@ -32,7 +32,7 @@ struct Run<'a> {
     /// FOUND first, the innermost last.
     variables: Vec<Variable<'a>>,
     /// By their texts and the variables in them: a loop parses them once.
-    statements: HashMap<(String, Vec<usize>), Bound>,
+    statements: HashMap<(String, Vec<Mention>), Bound>,
     /// What the handlers around have caught.
     caught: Vec<Error>,
     /// Of the last statement of SQL.
@@ -249,16 +249,18 @@ impl<'a> Run<'a> {
                 self.variables[at].row = columns.by_ref().collect();
                 continue;
             };
-            let held = self.variables[at].row[0].1.ty.clone();
-            let value = match &held {
+            let Datum { ty: ref held, collation, text: _ } = self.variables[at].row[0].1;
+            let value = match held {
                 // Columns of a query, which have names, are its fields.
                 SqlType::Composite(row) if columns.as_slice().first().is_some_and(|(name, _)| !name.is_empty()) => {
                     Datum::of_fields((0..row.fields.len()).map(|_| columns.next()?.1.text))
                 }
-                _ => columns.next().map_or_else(|| Datum { ty: held.clone(), text: None }, |(_, value)| value),
+                _ => {
+                    columns.next().map_or_else(|| Datum { ty: held.clone(), text: None, collation }, |(_, value)| value)
+                }
             };
-            self.variables[at].row = match value.ty == held && !matches!(held, SqlType::Composite(_)) {
-                true => vec![(String::new(), value)],
+            self.variables[at].row = match value.ty == *held && !matches!(held, SqlType::Composite(_)) {
+                true => vec![(String::new(), Datum { collation, ..value })],
                 false => self.cast(value, ty).await?,
             };
         }

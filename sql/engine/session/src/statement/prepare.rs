@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast;
+use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::user_types::sql_type_in;
 use sightline_functions::input::parse_text_styled;
-use sightline_plan::{evaluate, unassignable};
+use sightline_plan::{DomainChecks, evaluate, unassignable};
 use sightline_syntax::parser::definition::CreateTable;
 use sightline_syntax::parser::{Body, Statement};
 use sightline_syntax::walk;
@@ -70,7 +71,7 @@ pub(super) async fn create_as(session: &mut Session, create: &CreateTable) -> Re
 /// A prepared statement, and the values of its parameters.
 ///
 /// # Errors
-/// 26000, 42601 for the wrong number of arguments, 42804 for one of a type that does not fit.
+/// 26000, 42601 for the wrong number of arguments, 42804 for one of a type that does not fit; 23502 and 23514 for a domain.
 pub(super) fn resolve(
     session: &mut Session,
     name: &str,
@@ -115,7 +116,11 @@ fn argument(ctx: &Arc<QueryContext>, number: usize, expr: &ast::Expr, ty: &SqlTy
     {
         return parse_text_styled(ty, digits, ctx.settings.style());
     }
-    evaluate(ctx, expr, ty)
+    let value = evaluate(ctx, expr, ty)?;
+    if let Some(checks) = DomainChecks::of(ctx, ty)? {
+        checks.check(&value.to_array().map_err(from_datafusion)?)?;
+    }
+    Ok(value)
 }
 
 pub(super) fn deallocate(session: &mut Session, name: Option<&str>) -> Result<Answer> {

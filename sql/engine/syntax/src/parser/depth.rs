@@ -118,6 +118,7 @@ fn starts_with_all(tokens: &[TokenWithSpan]) -> bool {
 }
 
 /// Makes balanced trees of all chains of AND, OR and UNION ALL inside: they mean the same, and are as deep as their logarithm.
+/// Every parsed tree comes here, so the same walk resolves the keys of `USING ~<~`.
 pub(super) fn balance(tree: &mut impl VisitMut) {
     let _: ControlFlow<()> = walk::tree_mut(tree, &mut Balance);
 }
@@ -128,6 +129,7 @@ impl VisitorMut for Balance {
     type Break = ();
 
     fn pre_visit_query(&mut self, query: &mut ast::Query) -> ControlFlow<()> {
+        super::clause::byte_order::resolve_query_keys(query);
         let mut left_edge = std::iter::successors(split_union(&query.body), |(left, _)| split_union(left));
         if left_edge.nth(CHAIN_MIN).is_some() {
             balance_unions(&mut query.body);
@@ -136,6 +138,7 @@ impl VisitorMut for Balance {
     }
 
     fn pre_visit_expr(&mut self, expr: &mut ast::Expr) -> ControlFlow<()> {
+        super::clause::byte_order::resolve_aggregate_keys(expr);
         for op in [ast::BinaryOperator::And, ast::BinaryOperator::Or] {
             if chain_length(expr, &op) >= CHAIN_MIN {
                 let whole = std::mem::replace(expr, ast::Expr::value(ast::Value::Null));

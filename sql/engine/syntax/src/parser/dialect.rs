@@ -15,6 +15,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 use super::NESTING_MAX;
+use super::clause::byte_order;
 
 /// A step is to begin an operand or a SELECT. About one token in four does, so all may be read some sixty times, …
 const STEPS_PER_TOKEN: usize = 16;
@@ -132,6 +133,10 @@ impl Dialect for Bounded {
         if let Some(distinct) = distinct_from(p, left, precedence) {
             return Some(distinct);
         }
+        if matches!(&p.peek_token_ref().token, Token::CustomBinaryOperator(name) if name == byte_order::OPERATOR) {
+            p.advance_token();
+            return Some(Ok(byte_order::mark_key(left)));
+        }
         // sqlparser reads COLLATE after a simple operand, but not after `a::text`.
         if p.parse_keyword(Keyword::COLLATE) {
             let expr = Box::new(left.clone());
@@ -161,6 +166,7 @@ impl Dialect for Bounded {
     fn get_next_precedence(&self, p: &Parser) -> Option<Result<u8, ParserError>> {
         use sqlparser::tokenizer::Token as T;
         let is_other = match &p.peek_token_ref().token {
+            T::CustomBinaryOperator(name) if name == byte_order::OPERATOR => return Some(Ok(1)),
             T::Word(w) => w.keyword == Keyword::OPERATOR,
             T::Spaceship | T::TwoWayArrow | T::AmpersandLeftAngleBracket | T::AmpersandRightAngleBracket => true,
             T::Lt => super::operators::is_at_l1_distance(p),

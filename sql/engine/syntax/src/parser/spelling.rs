@@ -4,7 +4,7 @@
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Whitespace};
 
-use super::clause::{fields, frames, grouping, inherited, joins, search, subqueries, tails};
+use super::clause::{byte_order, fields, frames, grouping, inherited, joins, search, subqueries, tails};
 
 /// The tokens that sqlparser reads as PostgreSQL means.
 pub(super) fn respelled(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
@@ -294,14 +294,17 @@ fn order_using(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
             continue;
         }
         let Some(next) = (at + 1..tokens.len()).find(|n| significant(&&tokens[*n])) else { continue };
-        let direction = match tokens[next].token.to_string().as_str() {
-            // Text is ordered by its bytes anyway.
+        let operator = tokens[next].token.to_string();
+        let direction = match operator.as_str() {
             "<" | "~<~" => "ASC",
             ">" | "~>~" => "DESC",
             _ => continue,
         };
-        tokens[at].token = Token::make_keyword(direction);
-        tokens[next].token = Token::Whitespace(Whitespace::Space);
+        tokens[at].token = match operator.starts_with('~') {
+            true => Token::CustomBinaryOperator(byte_order::OPERATOR.to_owned()),
+            false => Token::Whitespace(Whitespace::Space),
+        };
+        tokens[next].token = Token::make_keyword(direction);
     }
     tokens
 }

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use datafusion::scalar::ScalarValue;
 use futures::TryStreamExt;
 use sightline_context::answer::RowStream;
+use sightline_context::collation::INDETERMINATE;
+use sightline_context::collation::mentions::build_implicit_name;
 use sightline_functions::input::parse_text_styled;
 use sightline_syntax::parser::plpgsql::{Sql, name, words};
 use sightline_syntax::parser::{Body, Statement, parse};
@@ -24,7 +26,11 @@ use crate::answer::Answer;
 pub(super) struct Datum {
     pub(super) ty: SqlType,
     pub(super) text: Option<String>,
+    pub(super) collation: Option<u32>,
 }
+
+/// Where a text names a variable, and the collation of that variable.
+pub(super) type Mention = (usize, Option<u32>);
 
 /// Values by the names of their columns.
 pub(super) type Row = Vec<(String, Datum)>;
@@ -56,6 +62,13 @@ impl Datum {
         if let SqlType::Reg(kind) = &self.ty { format!("${n}::{}", kind.name()) } else { format!("${n}") }
     }
 
+    fn collated_parameter(&self, n: usize) -> String {
+        match self.collation {
+            None | Some(INDETERMINATE) => self.parameter(n),
+            Some(oid) => format!("(${n} COLLATE {})", build_implicit_name(oid)),
+        }
+    }
+
     /// The text of a composite value.
     pub(super) fn of_fields(fields: impl Iterator<Item = Option<String>>) -> Datum {
         let quoted = |text: String| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\"\""));
@@ -64,13 +77,16 @@ impl Datum {
     }
 
     pub(super) fn of(ty: SqlType, text: &str) -> Datum {
-        Datum { ty, text: Some(text.to_string()) }
+        Datum { ty, text: Some(text.to_string()), collation: None }
     }
 }
 
 impl Rows {
     pub(super) fn nulls(&self) -> Row {
-        self.columns.iter().map(|c| (c.name.clone(), Datum { ty: c.ty.clone(), text: None })).collect()
+        self.columns
+            .iter()
+            .map(|c| (c.name.clone(), Datum { ty: c.ty.clone(), text: None, collation: c.collation }))
+            .collect()
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<Row>> {
@@ -145,7 +161,7 @@ impl Run<'_> {
 
     async fn written(&mut self, text: &str) -> Result<Rows> {
         let named = self.named(text);
-        let key = (text.to_string(), named.iter().map(|(at, _)| at.start).collect());
+        let key = (text.to_string(), named.iter().map(|(at, value)| (at.start, value.collation)).collect());
         let Bound(statements, places) = match self.statements.get(&key).cloned() {
             Some(known) => known,
             None => {
@@ -174,24 +190,29 @@ impl Run<'_> {
 
     /// Such a name is the variable where a parameter can stand for it. If the statement means something without, it is a column's, too.
     async fn bind(&mut self, text: &str, named: &[(Range<usize>, Datum)]) -> Result<Bound> {
-        let with = |parameters: &[&(Range<usize>, Datum)]| {
+        let with = |parameters: &[&(Range<usize>, Datum)], write: fn(&Datum, usize) -> String| {
             let mut text = text.to_string();
             for (n, (at, value)) in parameters.iter().enumerate().rev() {
-                text.replace_range(at.clone(), &value.parameter(n + 1));
+                text.replace_range(at.clone(), &write(value, n + 1));
             }
             parse(&text)
         };
         let mut parameters = Vec::new();
         for one in named {
             tokio::task::yield_now().await;
-            parameters
-                .extend(with(&[one]).is_ok_and(|all| all.iter().all(|s| takes_parameters(&s.body))).then_some(one));
+            parameters.extend(
+                with(&[one], Datum::parameter)
+                    .is_ok_and(|all| all.iter().all(|s| takes_parameters(&s.body)))
+                    .then_some(one),
+            );
         }
         for n in 0..parameters.len() {
             tokio::task::yield_now().await;
             let others = [&parameters[..n], &parameters[n + 1..]].concat();
-            let types = others.iter().map(|(_, value)| Some(value.held())).collect::<Vec<_>>();
-            if let Ok([statement]) = with(&others).as_deref()
+            // The spare parameter makes an INSERT resolve its names now: one without any does so only when it runs.
+            let types =
+                others.iter().map(|(_, value)| value.held()).chain([SqlType::Text]).map(Some).collect::<Vec<_>>();
+            if let Ok([statement]) = with(&others, Datum::parameter).as_deref()
                 // An INSERT of VALUES may be looked at only when it runs.
                 && !matches!(&statement.body, Body::Insert(i) if i.source.as_ref().is_none_or(|s| matches!(*s.body, SetExpr::Values(_))))
                 && self.session.prepare_nested(statement, &types).await.is_ok()
@@ -201,7 +222,8 @@ impl Run<'_> {
                     .detail("It could refer to either a PL/pgSQL variable or a table column."));
             }
         }
-        Ok(Bound(with(&parameters)?, parameters.iter().map(|(at, _)| at.start).collect()))
+        // Brackets come only now: in place of an alias they would have parsed as a call.
+        Ok(Bound(with(&parameters, Datum::collated_parameter)?, parameters.iter().map(|(at, _)| at.start).collect()))
     }
 
     /// What the last of them answers.

@@ -3,6 +3,7 @@
 pub(super) mod analytics;
 pub(super) mod as_of;
 pub mod asof_join;
+pub(super) mod byte_order;
 pub(super) mod calls;
 pub(super) mod fields;
 pub mod frames;
