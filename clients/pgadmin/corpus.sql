@@ -2752,7 +2752,7 @@ FROM
     pg_catalog.pg_stat_user_functions
 WHERE
     funcid = 599::OID
---- simple {"differs": "rows of pg_depend pg_description pg_extension pg_language pg_namespace pg_proc pg_seclabel pg_type"}
+--- simple
 SELECT
     pr.oid, pr.xmin,
     CASE WHEN pr.prokind = 'w' THEN true ELSE false END AS proiswindow,
@@ -2844,7 +2844,7 @@ FROM
     pg_catalog.pg_namespace
 WHERE
     oid = 11::oid;
---- simple {"differs": "rows of pg_namespace pg_proc"}
+--- simple
 SELECT
     pg_catalog.pg_get_functiondef(599::oid) AS func_def,
     COALESCE(pg_catalog.pg_get_function_identity_arguments(pr.oid), '') as
@@ -3294,7 +3294,7 @@ SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS r
 WHERE rel.relkind IN ('r','s','t','p') AND rel.relnamespace = 11::oid
 AND NOT rel.relispartition
 ORDER BY rel.relname;
---- simple {"differs": "value of column Last analyze"}
+--- simple {"differs": "value of column Last autovacuum"}
 SELECT
     st.relname AS "Table name",
     pg_catalog.pg_relation_size(st.relid)
