@@ -5,6 +5,8 @@
     run.py --binary SIGHTLINE [DRIVER…]     starts both servers
     --it PATH                               the binary of integration tests, which has tokio-postgres in it
     --report DIR                            keeps there what each said
+    --runs N                                runs each N times in a row on Sightline, until one differs
+    --install [TOOL…]                       instead: only installs the tools
     --corpus [CLIENT…]                      instead: the statements that clients send by themselves (`corpus.py`)
     --capture [CLIENT…]                     instead: records those anew, on PostgreSQL alone
 
@@ -234,12 +236,23 @@ def failure(driver, said):
     return "\n".join(f"{s}: {v}" for s, v in said.items() if s == END or unmeant(s, v)) if said else "no line"
 
 
-def compare(driver, postgres, sightline, report):
-    """One driver on both servers: a row of the table, and the lines that differ."""
+def compare(driver, postgres, sightline, report, runs=1):
+    """One driver on both servers: a row of the table, and the lines that differ. Both are of the last run."""
     theirs, _ = lines(driver, postgres, "postgres", postgres)
     if trouble := failure(driver, theirs):
         return driver, collections.Counter(differ=1), 0, [f"fails on PostgreSQL itself: {trouble}\n"]
-    ours, took = lines(driver, sightline, "sightline", postgres)
+    for run in range(1, runs + 1):
+        ours, took = lines(driver, sightline, "sightline", postgres)
+        counts, new = compare_lines(driver, theirs, ours, report)
+        if runs > 1:
+            print(f"{driver}: run {run} of {runs} {'differs' if new else 'agrees'} ({took:.0f} s)", flush=True)
+        if new:
+            break
+    return driver, counts, took, new
+
+
+def compare_lines(driver, theirs, ours, report):
+    """Counts the lines by outcome, and returns those that differ for no known cause."""
     counts, shown = collections.Counter(), []
     patterns = [(pattern, cause) for d, pattern, cause in known_differences() if fnmatch.fnmatchcase(driver, d)]
     for scenario in dict.fromkeys([*theirs, *ours]):
@@ -255,8 +268,7 @@ def compare(driver, postgres, sightline, report):
         report.mkdir(parents=True, exist_ok=True)
         (report / f"{driver}.diff").write_text("\n".join(shown))
         (report / f"{driver}.postgres").write_text("".join(f"{scenario}: {value}\n" for scenario, value in theirs.items()))
-    new = [s for s in shown if "[known: " not in s.split("\n", 1)[0]]
-    return driver, counts, took, new
+    return counts, [s for s in shown if "[known: " not in s.split("\n", 1)[0]]
 
 
 def put_corpus(arguments):
@@ -283,6 +295,8 @@ def main():
     parser.add_argument("--it", type=Path)
     parser.add_argument("--postgres", type=int)
     parser.add_argument("--report", type=Path)
+    parser.add_argument("--runs", type=int, default=1, help="runs each this many times in a row on Sightline")
+    parser.add_argument("--install", action="store_true", help="only installs the tools")
     parser.add_argument("--corpus", action="store_true", help="the statements that clients send by themselves")
     parser.add_argument("--capture", action="store_true", help="records them anew")
     parser.add_argument("--brief", action="store_true", help="only a few of them")
@@ -290,6 +304,8 @@ def main():
     parser.add_argument("--differences", type=Path, help="writes there what differs, by cause")
     parser.add_argument("drivers", nargs="*", default=[])
     arguments = parser.parse_args()
+    if arguments.runs < 1:
+        parser.error("--runs takes a positive number")
     if arguments.it:
         DRIVERS["tokio-postgres"] = lambda: [str(arguments.it), "--tokio-postgres"]
     chosen = arguments.drivers or ([*BROWSERS, *(t for t in TOOLS if (HERE / t / "corpus.sql").exists())] if arguments.capture else [*DRIVERS, *TOOLS])
@@ -297,6 +313,8 @@ def main():
         for client in chosen:
             if client in TOOLS:
                 TOOLS[client].install()
+    if arguments.install:
+        return
     folder = Path(tempfile.mkdtemp(prefix="sightline-clients-"))
     folder.chmod(0o755)
     started = []
@@ -314,7 +332,7 @@ def main():
         if arguments.corpus:
             sys.exit(put_corpus(arguments))
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
-            ask = lambda d: compare(d, arguments.postgres, arguments.sightline, arguments.report)
+            ask = lambda d: compare(d, arguments.postgres, arguments.sightline, arguments.report, arguments.runs)
             rows = list(pool.map(ask, [d for d in chosen if d not in TOOLS]))
         # One after the other: their databases have one name.
         rows += [ask(d) for d in chosen if d in TOOLS]
