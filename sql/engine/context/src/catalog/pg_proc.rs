@@ -283,6 +283,37 @@ pub fn callable() -> BTreeMap<String, &'static str> {
     names
 }
 
+/// The names of our own and DataFusion's scalar functions whose results depend only on their arguments.
+fn list_immutable() -> HashSet<String> {
+    use datafusion::functions::{core, math, string, unicode};
+    use datafusion::functions_nested::all_default_nested_functions;
+    use datafusion::logical_expr::Volatility;
+    // DataFusion also calls functions immutable that read the time zone, as its casts, ranges and date functions can.
+    let conditionals = [core::coalesce(), core::greatest(), core::least(), core::nullif(), core::nvl(), core::nvl2()];
+    let mut arrays = all_default_nested_functions();
+    arrays.retain(|f| !["array_to_string", "generate_series", "range"].contains(&f.name()));
+    let borrowed = [
+        conditionals.to_vec(),
+        vec![core::r#struct()],
+        math::functions(),
+        string::functions(),
+        unicode::functions(),
+        arrays,
+    ];
+    let mut names = HashSet::new();
+    // Ours come last, since they replace those of the same name.
+    for function in borrowed.into_iter().flatten().chain(sightline_functions::register_all()) {
+        for name in function.aliases().iter().map(String::as_str).chain([function.name()]) {
+            if function.signature().volatility == Volatility::Immutable {
+                names.insert(name.to_string());
+            } else {
+                names.remove(name);
+            }
+        }
+    }
+    names
+}
+
 /// Whether there are functions of this name, and none of them is immutable.
 pub(crate) fn is_never_immutable(name: &str) -> bool {
     let mut named = ALL.iter().filter(|f| f.name == name && f.kind == "f").peekable();
@@ -300,12 +331,11 @@ static ALL: LazyLock<Vec<Function>> = LazyLock::new(|| {
     // The planner's own names for casts, and those that nobody can write, are no functions for people.
     let cast = |name: &str| name.starts_with("reg") && (name.ends_with("_in") || name.ends_with("_out"));
     callable.retain(|name, _| !cast(name) && !name.contains(' '));
-    let mut pure = sightline_functions::register_all();
-    pure.retain(|f| f.signature().volatility == datafusion::logical_expr::Volatility::Immutable);
+    let pure = list_immutable();
     let own = callable.into_iter().map(|(name, kind)| Function::own(name, kind));
     all.extend(own.map(|f| {
         let is_pure = f.name == "count_if"
-            || pure.iter().any(|p| p.name() == f.name)
+            || pure.contains(f.name.as_ref())
             || feature_function::find(&f.name).is_some_and(FeatureFunction::is_immutable)
             || crate::registry::entries::<sightline_passes::overload::Overload>()
                 .iter()
