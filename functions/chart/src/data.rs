@@ -154,7 +154,9 @@ impl Data {
     /// All sketches with one list of labels, and in an order that does not hang on how the rows came.
     fn gathered(mut spec: Spec, sketches: Vec<Sketch>) -> Data {
         let mut labels = Vec::from_iter(sketches.iter().flat_map(|sketch| &sketch.labels).cloned());
-        labels.sort_by_cached_key(|label| categories::natural(label));
+        let collate =
+            |label: &str| spec.label_order.as_ref().map(|order| (order.build_key)(&categories::pad_numbers(label)));
+        labels.sort_by_cached_key(|label| (collate(label), categories::natural(label)));
         labels.dedup();
         let numbers = std::collections::HashMap::<_, _>::from_iter(labels.iter().zip(0_u32..));
         let locale = spec.locale.unwrap_or_else(|| infer_locale(&spec, &labels));

@@ -3,6 +3,7 @@
 pub mod words;
 
 use std::fmt::{self, Display};
+use std::sync::Arc;
 
 use serde_json::json;
 pub use sightline_types::chart_words::Channel;
@@ -155,6 +156,28 @@ pub(crate) struct Guide {
     pub breaks: Option<String>,
 }
 
+/// Makes the bytes by which a label is sorted.
+pub type BuildSortKey = dyn Fn(&str) -> Vec<u8> + Send + Sync;
+
+/// The order of a language.
+#[derive(Clone)]
+pub struct LabelOrder {
+    pub locale: String,
+    pub build_key: Arc<BuildSortKey>,
+}
+
+impl PartialEq for LabelOrder {
+    fn eq(&self, other: &LabelOrder) -> bool {
+        self.locale == other.locale
+    }
+}
+
+impl fmt::Debug for LabelOrder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.locale)
+    }
+}
+
 /// A chart but for its rows. [`options`](crate::options) sets what is not public.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Spec {
@@ -170,6 +193,8 @@ pub struct Spec {
     pub swapped: bool,
     /// Indexed by [`Field::source`]. Set it before the layers are inferred; missing entries are [`Measure::Plain`].
     pub measures: Vec<Measure>,
+    /// The language by which labels are sorted, in place of their code points.
+    pub label_order: Option<LabelOrder>,
     /// Warnings that are known before any row is read.
     pub warnings: Vec<String>,
     pub(crate) places: Vec<Place>,
@@ -253,6 +278,7 @@ impl Spec {
             ordered: false,
             swapped: false,
             measures: Vec::new(),
+            label_order: None,
             warnings: Vec::new(),
             places: Vec::new(),
             title: String::new(),

@@ -108,6 +108,13 @@ impl Collator {
         CollatorBorrowed::try_new((&parsed).into(), options).map(Collator).map_err(|_| invalid())
     }
 
+    /// ICU's key alone, which is the same for texts that the language ranks alike.
+    pub fn build_key(&self, text: &str) -> Vec<u8> {
+        let mut key = Vec::new();
+        let Ok(()) = self.0.write_sort_key_to(text, &mut key);
+        key
+    }
+
     /// The keys of texts; for arrays of texts, arrays of keys.
     ///
     /// # Errors

@@ -192,3 +192,10 @@ pub(super) fn natural(label: &str) -> Vec<u8> {
     let front = |run: &[u8]| run[0].is_ascii_digit().then_some([b'0', run.len().min(255) as u8]);
     runs.flat_map(|run| front(run).into_iter().flatten().chain(run.iter().copied())).collect()
 }
+
+/// Does for the order of a language what [`natural`] does for code points: all numbers get the same length.
+pub(super) fn pad_numbers(label: &str) -> String {
+    let chars = Vec::from_iter(label.chars());
+    let runs = chars.chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit()).map(String::from_iter);
+    runs.map(|run| if run.starts_with(|c: char| c.is_ascii_digit()) { format!("{run:0>20}") } else { run }).collect()
+}

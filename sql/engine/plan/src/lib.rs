@@ -334,8 +334,13 @@ impl NameScope {
     }
 
     fn provider<'a>(&'a self, ctx: &'a Arc<QueryContext>, state: &'a SessionState) -> provider::Provider<'a> {
-        let NameScope { depth, search_path, readers, expanding: _, callers: _, is_inspected: _, collations: _ } = self;
-        let charts = Arc::new(chart::Charts { ctx: ctx.clone(), depth: *depth });
+        let NameScope { depth, search_path, readers, expanding: _, callers: _, is_inspected: _, collations } = self;
+        let charts = Arc::new(chart::Charts {
+            ctx: ctx.clone(),
+            depth: *depth,
+            search_path: search_path.clone(),
+            collations: collations.clone(),
+        });
         let calls = Arc::new(relation_function::CallPlanner::new(ctx, self));
         let own = [charts as _, Arc::new(endpoint::EndpointPlanner) as _, calls as _];
         provider::Provider {

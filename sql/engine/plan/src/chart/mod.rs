@@ -24,14 +24,17 @@ use datafusion::logical_expr::planner::{PlannedRelation, RelationPlanner, Relati
 use datafusion::logical_expr::{Expr, ExprFunctionExt, ExprSchemable, LogicalPlan, LogicalPlanBuilder, cast, lit};
 use sightline_chart::infer::{self, Asked};
 use sightline_chart::options::{self, Owner};
-use sightline_chart::spec::{Field, Kind, Mark, Note, Spec};
+use sightline_chart::spec::{Field, Kind, LabelOrder, Mark, Note, Spec};
 use sightline_context::chart_call::{self, Call, Source, constant};
+use sightline_context::collation::Collation;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
+use sightline_passes::coerce::unknown_literals::cast_to;
 use sightline_passes::lower::subquery_order;
 use sightline_syntax::column_names::{column_name, unhide};
 use sightline_types::chart_words::Channel;
 use sightline_types::error::{Error, SqlState};
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 use sightline_types::zone::Zone;
 use sqlparser::ast::{self, TableFactor};
@@ -39,6 +42,7 @@ use sqlparser::ast::{self, TableFactor};
 use self::measure::{Origin, Tracer};
 pub(crate) use self::node::Planner;
 pub use self::node::{count_drawings, drawing, find_spec};
+use crate::collation;
 
 /// The column that numbers the rows of a query that has an ORDER BY.
 const RANK: &str = "\u{1}rank";
@@ -48,6 +52,8 @@ pub(crate) struct Charts {
     pub ctx: Arc<QueryContext>,
     /// How many views deep.
     pub depth: usize,
+    pub search_path: Vec<String>,
+    pub collations: collation::Usage,
 }
 
 impl fmt::Debug for Charts {
@@ -78,7 +84,7 @@ impl RelationPlanner for Charts {
                     alias,
                     sample: None,
                 })?;
-                Lowering::new(input, context).plan(&call, Tracer::new(&self.ctx, self.depth))?
+                Lowering::new(input, context).plan(&call, self)?
             }
         };
         Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, Some(call.alias)))))
@@ -104,7 +110,7 @@ impl<'a> Lowering<'a> {
         let zone = context.context_provider().options().execution.time_zone.as_deref().and_then(Zone::of_setting);
         let column = |(source, (table, field)): (usize, (Option<&TableReference>, &FieldRef))| {
             (
-                Expr::Column(Column::from((table, field))),
+                cast_money(Expr::Column(Column::from((table, field))), field),
                 Field { source, name: unhide(field.name()).to_string(), kind: kind(field) },
             )
         };
@@ -113,7 +119,8 @@ impl<'a> Lowering<'a> {
         Lowering { input, context, spec: Spec::new(zone.unwrap_or(Zone::UTC)), sources, whole, drawn, filters, options }
     }
 
-    fn plan(mut self, call: &Call, mut tracer: Tracer<'_>) -> Result<LogicalPlan> {
+    fn plan(mut self, call: &Call, charts: &Charts) -> Result<LogicalPlan> {
+        let mut tracer = Tracer::new(&charts.ctx, charts.depth);
         let columns = Vec::from_iter(self.sources.iter().map(|(_, field)| field.clone()));
         call.arguments.iter().try_fold(Owner::Chart, |owner, (name, value)| self.argument(owner, name, value))?;
         let (asked, selected) = (self.layers(), tracer.trace_plan(&self.input));
@@ -122,6 +129,7 @@ impl<'a> Lowering<'a> {
         );
         self.spec.measures = origins.iter().map(|origin| origin.measure()).collect();
         infer::layers(&mut self.spec, asked, &columns, self.input.max_rows() == Some(1))?;
+        self.spec.label_order = self.find_label_order(charts);
         let late = self.set_options()?;
         self.spec.check_size()?;
         let has_levels = self.exclude_totals(&origins)?;
@@ -140,6 +148,23 @@ impl<'a> Lowering<'a> {
             plan = plan.project(all)?;
         }
         node::over(plan.build()?, spec, late.into_iter().map(|(owner, name, _)| (owner, name)).collect(), call.lines)
+    }
+
+    /// The order of the first category that has the collation of a language. The pass over the whole plan reports errors.
+    fn find_label_order(&self, charts: &Charts) -> Option<LabelOrder> {
+        if !charts.collations.is_used() {
+            return None;
+        }
+        let fields = self.spec.layers.iter().flat_map(|layer| &layer.fields).map(|(_, field)| field);
+        let labels = fields.filter(|field| field.kind == Kind::Category).enumerate();
+        let labels = labels.map(|(n, field)| self.sources[field.source].0.clone().alias(format!("label {n}")));
+        let plan = LogicalPlanBuilder::from(self.input.clone()).project(labels).ok()?.build().ok()?;
+        let (_, collations) = collation::apply_collations(&charts.ctx, &charts.search_path, plan).ok()?;
+        collations.into_iter().flatten().find_map(|oid| {
+            let collation = Collation::get(&charts.ctx.snapshot.catalog, oid).ok()?;
+            let collator = collation.open_collator().ok()??;
+            Some(LabelOrder { locale: collation.locale, build_key: Arc::new(move |label| collator.build_key(label)) })
+        })
     }
 
     /// Takes an argument, and answers whose the next one is.
@@ -219,8 +244,8 @@ impl<'a> Lowering<'a> {
             [only] => unhide(&only.name).to_string(),
             _ => column_name(value),
         };
-        let kind = kind(&expr.to_field(self.input.schema())?.1);
-        Ok(self.source(expr, name, kind))
+        let field = expr.to_field(self.input.schema())?.1;
+        Ok(self.source(cast_money(expr, &field), name, kind(&field)))
     }
 
     fn source(&mut self, expr: Expr, name: String, kind: Kind) -> Field {
@@ -359,8 +384,18 @@ fn kind(field: &FieldRef) -> Kind {
             | SqlType::Double
             | SqlType::Numeric(_),
         ) => Kind::Number,
+        _ if is_money(field) => Kind::Number,
         _ => Kind::Category,
     }
+}
+
+fn is_money(field: &FieldRef) -> bool {
+    SqlType::of_field(field).extension() == Some(ExtensionType::Money)
+}
+
+/// Money is stored in cents.
+fn cast_money(value: Expr, field: &FieldRef) -> Expr {
+    if is_money(field) { cast_to(value, &SqlType::Numeric(None)) } else { value }
 }
 
 /// Whether its rows are those of a VALUES, which come as they are written.

@@ -366,7 +366,9 @@ pub(super) fn check_meanings(
     new: &TableDef,
 ) -> Result<()> {
     let mut changed = old.columns.iter().enumerate().collect::<Vec<_>>();
-    changed.retain(|(_, column)| new.column_by_id(column.id).is_none_or(|now| now.ty != column.ty));
+    changed.retain(|(_, column)| {
+        new.column_by_id(column.id).is_none_or(|now| now.ty != column.ty || now.collation != column.collation)
+    });
     let grew = new.columns.iter().any(|column| old.column(&column.name).is_none());
     if changed.is_empty() && !grew {
         return Ok(());
@@ -399,6 +401,9 @@ pub(super) fn check_meanings(
                 None if uses.is_named() => return Err(refuse_drop(&shown, old, &column.name)),
                 _ if !uses.reads(*position) => {}
                 None => warn(format!("column {name} of table {table}, which is dropped")),
+                Some(now) if now.ty == column.ty => {
+                    warn(format!("column {name} of table {table}, whose collation changes"))
+                }
                 Some(now) => warn(format!("column {name} of table {table}, whose type is now {}", now.ty)),
             }
         }
