@@ -41,6 +41,7 @@ use super::reader::report_changed_input;
 
 /// The search for a row that does not fit starts again after each one, so it looks at few rows at a time.
 const SCREEN_ROWS: usize = 1024;
+const FOREIGN_KEY_VIOLATION: SqlState = SqlState::new("23503");
 
 /// Adds the rows to the session's transaction. Returns how many rows of the target changed, and all dead letters.
 pub(super) async fn write_rows(
@@ -96,9 +97,17 @@ struct Writer<'a> {
     has_erased_rows: bool,
 }
 
+/// A row that has violated a foreign key.
+struct Orphan {
+    row: Part,
+    error: Error,
+    is_erased: bool,
+}
+
 impl Writer<'_> {
     async fn write_halving(&mut self, part: Part, tombstones: Option<&Tombstones>) -> Result<()> {
         let mut pending = vec![(part, tombstones.is_none() && self.pipeline.is_row_by_row)];
+        let (holds_orphans, mut orphans) = (tombstones.is_none() && self.may_reorder_references(), Vec::new());
         while let Some((part, may_screen)) = pending.pop() {
             let count = part.count_rows();
             self.has_erased_rows = false;
@@ -110,6 +119,9 @@ impl Writer<'_> {
             match written {
                 Ok(rows) => self.rows += rows,
                 Err(error) if !is_caused_by_row(&error) => return Err(error),
+                Err(error) if count == 1 && holds_orphans && error.code() == FOREIGN_KEY_VIOLATION => {
+                    orphans.push(Orphan { row: part, error, is_erased: self.has_erased_rows });
+                }
                 Err(error) if count == 1 => self.reject_row(&part, error, self.has_erased_rows)?,
                 Err(_) => {
                     let screened = if may_screen { Box::pin(self.screen(&part)).await? } else { None };
@@ -124,7 +136,34 @@ impl Writer<'_> {
             }
             tokio::task::yield_now().await;
         }
-        Ok(())
+        Box::pin(self.retry_orphans(orphans)).await
+    }
+
+    /// Whether a row can refer to a later one of its batch, and may be written after it. Upserts must keep their order.
+    fn may_reorder_references(&self) -> bool {
+        let Pipeline { target, conflict, .. } = self.pipeline;
+        conflict.is_none() && target.foreign_keys.iter().any(|key| key.is_enforced() && key.references == target.id)
+    }
+
+    /// Halving has parted these rows from the rest of their batch. Those whose parents have been written since are not bad.
+    async fn retry_orphans(&mut self, mut orphans: Vec<Orphan>) -> Result<()> {
+        let mut count = usize::MAX;
+        while orphans.len() < count {
+            count = orphans.len();
+            let mut remaining = Vec::new();
+            // A parent that failed too is behind its child.
+            for orphan in orphans.into_iter().rev() {
+                match self.insert(&orphan.row.rows).await {
+                    Ok(rows) => self.rows += rows,
+                    Err(error) if is_caused_by_row(&error) => remaining.push(Orphan { error, ..orphan }),
+                    Err(error) => return Err(error),
+                }
+                tokio::task::yield_now().await;
+            }
+            remaining.reverse();
+            orphans = remaining;
+        }
+        orphans.into_iter().try_for_each(|orphan| self.reject_row(&orphan.row, orphan.error, orphan.is_erased))
     }
 
     /// Rejects the rows that do not fit the target's types and checks, and returns the rest. That takes one plan, where halving
