@@ -16,8 +16,8 @@ use sightline_types::extension::ExtensionType;
 
 use crate::backup::ArchiveChange;
 use crate::catalog::{
-    AccessDef, Definition, ObjectDef, ObjectKind, RoleDef, SchemaDef, SequenceDef, TableDef, TenantDef, TypeDef,
-    ViewDef,
+    AccessDef, CheckDef, Definition, ObjectDef, ObjectKind, RoleDef, SchemaDef, SequenceDef, TableDef, TenantDef,
+    TypeBody, TypeDef, ViewDef,
 };
 use crate::ids::{GroupId, Index, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 use crate::jobs::{Decision, RunEnd};
@@ -240,7 +240,7 @@ pub enum KeyGuard {
 
 impl Op {
     fn stores_extension_type(&self, matches: fn(ExtensionType) -> bool) -> bool {
-        use crate::catalog::{IndexKey, TypeBody};
+        use crate::catalog::IndexKey;
         match self {
             Op::CreateTable(table) | Op::PutTable(table) => {
                 let mut keys = table.indexes.iter().flat_map(|index| &index.columns).map(|column| &column.key);
@@ -269,6 +269,10 @@ impl Op {
             Op::CreateTable(table) | Op::PutTable(table) if table.has_collations() => CONSTRAINTS_LEVEL,
             Op::CreateType(def) | Op::PutType(def) if def.collation().is_some() => CONSTRAINTS_LEVEL,
             Op::GuardKeys(..) => CONSTRAINTS_LEVEL,
+            Op::CreateTable(table) | Op::PutTable(table) if has_unvalidated(&table.checks) => CONSTRAINTS_LEVEL,
+            Op::CreateType(def) | Op::PutType(def) if matches!(&def.body, TypeBody::Domain(domain) if has_unvalidated(&domain.checks)) => {
+                CONSTRAINTS_LEVEL
+            }
             Op::CreateTable(table) | Op::PutTable(table) if has_checked_keys(table) => CONSTRAINTS_LEVEL,
             _ if self.stores_extension_type(|ty| matches!(ty, ExtensionType::Hstore | ExtensionType::Money)) => {
                 CONSTRAINTS_LEVEL
@@ -305,6 +309,10 @@ impl Op {
 
 fn has_checked_keys(table: &TableDef) -> bool {
     table.foreign_keys.iter().any(|key| key.enforced.is_some()) || table.indexes.iter().any(|index| index.deferrable)
+}
+
+fn has_unvalidated(checks: &[CheckDef]) -> bool {
+    checks.iter().any(|check| !check.validated)
 }
 
 fn hashes_extension_type(table: &TableDef) -> bool {

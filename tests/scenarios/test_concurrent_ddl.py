@@ -101,6 +101,29 @@ class ConcurrentDdl(LockTest):
         tables = [self.db.run(f"SELECT sum(id) FROM {name}") for name in ("old_2", "old_3", "old_4", "old_5", "t")]
         self.assertEqual(tables, ["1", "2", "3", "44", "5"])
 
+    def test_validation_and_concurrent_indexes_do_not_meet_writers(self):
+        self.db.run("""
+            CREATE TABLE c (t int); INSERT INTO c VALUES (1);
+            ALTER TABLE c ADD CONSTRAINT positive CHECK (t > 0) NOT VALID;
+            ALTER TABLE c ADD CONSTRAINT known FOREIGN KEY (t) REFERENCES t ENFORCED NOT VALID""")
+        for db in (self.db, self.first, self.second):
+            db.run("SET lock_timeout = '5s'")
+        self.first.run("BEGIN; INSERT INTO c VALUES (1); INSERT INTO t VALUES (2, 2)")
+        self.second.run("BEGIN; ALTER TABLE c VALIDATE CONSTRAINT positive, VALIDATE CONSTRAINT known")
+        self.db.run("INSERT INTO c VALUES (1); UPDATE t SET n = 5 WHERE id = 1")
+        self.assertRegex(self.db.error("INSERT INTO c VALUES (77)"), "^23503")
+        self.second.run("COMMIT")
+        for sql in ("CREATE INDEX CONCURRENTLY gone ON c (t)", "DROP INDEX CONCURRENTLY gone"):
+            self.second.run(sql)
+        self.second.run("CREATE INDEX CONCURRENTLY ON c (t)")
+        self.assertEqual(self.db.run("SELECT count(*) FROM c WHERE t = 1"), "2")
+        self.first.run("COMMIT")
+        self.server.restart()
+        db = self.connect()
+        self.assertEqual(db.run("SELECT count(*) FROM c WHERE t = 1"), "3")
+        self.assertEqual(db.run("SELECT indexname FROM pg_indexes WHERE tablename = 'c'"), "c_t_idx")
+        self.assertEqual(db.run("SELECT count(*) FROM pg_constraint WHERE NOT convalidated"), "0")
+
     def test_writers_never_fail_beside_repeated_swaps(self):
         def repeat(sql):
             db = self.connect()

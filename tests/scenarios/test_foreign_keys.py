@@ -135,6 +135,17 @@ class ForeignKeys(LockTest):
         self.db.run("SELECT wait_run(max(run_id)) FROM sys.job_runs")
         self.assertEqual(self.db.run("SELECT p::text FROM c UNION ALL SELECT code FROM bad ORDER BY 1"), "1\n2\n23503")
 
+    def test_a_bad_row_spares_those_that_precede_their_parents(self):
+        self.db.run("""
+            CREATE TABLE tree (id int PRIMARY KEY, up int REFERENCES tree ENFORCED);
+            CREATE TABLE input (id int, up int);
+            INSERT INTO input VALUES (3, 2), (6, 5), (2, 1), (5, 99), (4, 3), (1, NULL);
+            CREATE PIPELINE load EVERY '1 day' INTO tree ON ERROR DEAD LETTER INTO bad AS SELECT * FROM input""")
+        self.db.run("EXECUTE PIPELINE load")
+        self.db.run("SELECT wait_run(max(run_id)) FROM sys.job_runs")
+        self.assertEqual(self.db.run("SELECT id FROM tree ORDER BY 1"), "1\n2\n3\n4")
+        self.assertEqual(self.db.run("SELECT code FROM bad"), "23503\n23503")
+
     def test_a_pushed_orphan_spares_its_batch(self):
         write_lines(self.server, self.tenant, "m p=1i 1")
         self.db.run("ALTER TABLE m ADD FOREIGN KEY (p) REFERENCES p ENFORCED")
@@ -175,6 +186,24 @@ class ForeignKeys(LockTest):
         keys = """SELECT constraint_name, is_deferrable, enforced FROM information_schema.table_constraints
                   WHERE table_name IN ('d', 'loose') ORDER BY 1"""
         self.assertEqual(restored.run(keys), "d_p_fkey|NO|YES\nloose_p_fkey|NO|NO\nloose_p_key|YES|YES")
+
+    def test_a_dump_keeps_rows_that_violate_an_unvalidated_check(self):
+        self.db.run("""
+            CREATE DOMAIN grade int; CREATE TABLE marks (day int, g grade) PARTITION BY LIST (day);
+            CREATE TABLE marks_1 PARTITION OF marks FOR VALUES IN (1); INSERT INTO marks VALUES (1, 0);
+            ALTER DOMAIN grade ADD CONSTRAINT passed CHECK (VALUE > 0) NOT VALID;
+            ALTER TABLE marks ADD CONSTRAINT late CHECK (day > 1) NOT VALID;
+            CREATE TABLE marks_2 PARTITION OF marks FOR VALUES IN (2)""")
+        self.db.run("CREATE DATABASE unvalidated")
+        address = ["-h", self.server.host, "-p", str(self.server.port), "-U", "sightline"]
+        dump = subprocess.check_output(["pg_dump", *address, self.tenant])
+        subprocess.check_output(["psql", "-X", "-v", "ON_ERROR_STOP=1", *address, "unvalidated"], input=dump)
+        self.server.restart()
+        restored = self.server.connect("unvalidated")
+        self.addCleanup(restored.close)
+        self.assertEqual(restored.run("TABLE marks"), "1|0")
+        unvalidated = restored.run("SELECT conname FROM pg_constraint WHERE NOT convalidated ORDER BY 1")
+        self.assertEqual(unvalidated, "late\nlate\npassed")
 
     def test_what_cannot_be_enforced_is_refused(self):
         self.db.run("""

@@ -16,7 +16,12 @@ const OTHER_NAMES: &str = "akeys avals crosstab defined delete each exist exists
     isdefined isexists populate_record set_limit show_limit show_trgm similarity skeys slice slice_array strict_word_similarity \
     svals tconvert word_similarity";
 
-/// Whether an extension has this function. PostgreSQL installs those in `public`, and dumps name them so.
+/// Whether this qualified name can mean the function of an extension, which PostgreSQL installs in any schema of a user.
+pub fn is_in_schema(schema: &str, name: &str) -> bool {
+    !schema.starts_with("pg_") && !matches!(schema, "cron" | "information_schema" | "sys") && is_in_public(name)
+}
+
+/// Whether an extension has this function. PostgreSQL installs those in `public` by default.
 pub fn is_in_public(name: &str) -> bool {
     matches!(name, "digest" | "gen_random_uuid" | "hmac" | "unaccent")
         || find_definition(name).is_some()

@@ -147,6 +147,8 @@ pub struct CheckDef {
     pub name: String,
     /// The expression as SQL text.
     pub expr: String,
+    /// False for NOT VALID until VALIDATE CONSTRAINT: stored values may violate it.
+    pub validated: bool,
     pub comment: Option<String>,
 }
 

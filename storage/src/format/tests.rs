@@ -46,7 +46,12 @@ fn table() -> TableDef {
         version: 3,
         columns: vec![column(1, "id", SqlType::BigInt, true), column(2, "name", SqlType::Varchar(Some(20)), false)],
         next_column: 3,
-        checks: vec![CheckDef { name: "flights_check".to_string(), expr: "id > 0".to_string(), comment: None }],
+        checks: vec![CheckDef {
+            name: "flights_check".to_string(),
+            expr: "id > 0".to_string(),
+            validated: true,
+            comment: None,
+        }],
         indexes: Vec::new(),
         foreign_keys: Vec::new(),
         partition_by: vec![PartitionExpr::Month(ColumnId(1)), PartitionExpr::Hash(ColumnId(2), 16)],

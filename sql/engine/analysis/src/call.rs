@@ -75,10 +75,9 @@ impl<'a> Analysis<'a> {
             return Ok(ty);
         }
         let name = folded(&f.name);
-        let name = match name.strip_prefix("public.") {
-            Some("gen_random_uuid") => "uuid_generate_v4".to_string(),
-            Some(bare) if contrib::is_in_public(bare) => bare.to_string(),
-            _ => name,
+        let name = match self.find_extension_function(&f.name) {
+            Some(bare) if bare == "gen_random_uuid" => "uuid_generate_v4".to_string(),
+            bare => bare.unwrap_or(name),
         };
         let feature = feature_function::find(name.strip_prefix("pg_catalog.").unwrap_or(&name));
         if let (Some((function, _)), None) = (sightline_context::chart_call::function(&f.name), feature) {
@@ -370,7 +369,7 @@ impl<'a> Analysis<'a> {
             1 => shown.clone(),
             _ => match shown.strip_prefix("pg_catalog.") {
                 Some(bare) => bare.to_string(),
-                None if shown.strip_prefix("public.").is_some_and(contrib::is_in_public) => return Ok(None),
+                None if self.find_extension_function(name).is_some() => return Ok(None),
                 None if !self.has_schema(name) => {
                     let schema = name.0.first().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
                     let message = format!("schema \"{schema}\" does not exist");
@@ -389,6 +388,13 @@ impl<'a> Analysis<'a> {
     fn has_schema(&self, name: &ObjectName) -> bool {
         let schema = name.0.first().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
         name.0.len() > 2 || schema == "pg_temp" || self.ctx.snapshot.catalog.schemas.contains_key(&schema)
+    }
+
+    /// The bare name, if this is the function of an extension with a schema.
+    fn find_extension_function(&self, name: &ObjectName) -> Option<String> {
+        let [schema, function] = name.0.as_slice() else { return None };
+        let (schema, function) = (fold(schema.as_ident()?), fold(function.as_ident()?));
+        (contrib::is_in_schema(&schema, &function) && (schema == "public" || self.has_schema(name))).then_some(function)
     }
 
     /// The type of what a function called by special words makes.

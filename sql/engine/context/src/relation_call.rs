@@ -2,6 +2,7 @@
 
 pub mod crosstab;
 
+use sightline_functions::contrib::is_in_schema;
 use sightline_syntax::words::name_parts;
 use sightline_types::error::{Error, SqlState};
 use sqlparser::ast::{Expr, FunctionArg, FunctionArgExpr, Ident, ObjectName, Query, TableFactor};
@@ -13,7 +14,7 @@ pub fn find_function(name: &ObjectName) -> Option<&'static str> {
     let parts = name_parts(name).ok()?;
     let written = match parts.as_slice() {
         [schema, name] if schema == "sys" || schema == "pg_catalog" => name.clone(),
-        [schema, name] if schema == "public" && name == crosstab::NAME => name.clone(),
+        [schema, name] if name == crosstab::NAME && is_in_schema(schema, name) => name.clone(),
         _ => parts.join("."),
     };
     let found = feature_function::list().iter().find(|function| function.is_relation() && function.name == written);

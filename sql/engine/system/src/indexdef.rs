@@ -92,6 +92,10 @@ pub fn expression(table: &TableDef, sql: &str, pretty: bool) -> String {
     if pretty || simple { sql.to_string() } else { format!("({sql})") }
 }
 
+pub(crate) fn print_check(check: &CheckDef, condition: &str) -> String {
+    format!("CHECK ({condition}){}", if check.validated { "" } else { " NOT VALID" })
+}
+
 /// The condition of a domain as PostgreSQL prints it; if it cannot be told, as it was written.
 pub(crate) fn condition(ctx: &QueryContext, def: &TypeDef, check: &CheckDef, pretty: bool) -> String {
     let base = match &def.body {

@@ -397,19 +397,21 @@ pub(super) struct CheckMessage {
     pub(super) name: String,
     #[prost(string, tag = "2")]
     pub(super) expr: String,
+    #[prost(bool, tag = "3")]
+    pub(super) not_valid: bool,
     #[prost(string, optional, tag = "43")]
     pub(super) comment: Option<String>,
 }
 
 impl From<&CheckDef> for CheckMessage {
     fn from(c: &CheckDef) -> CheckMessage {
-        CheckMessage { name: c.name.clone(), expr: c.expr.clone(), comment: c.comment.clone() }
+        CheckMessage { name: c.name.clone(), expr: c.expr.clone(), not_valid: !c.validated, comment: c.comment.clone() }
     }
 }
 
 impl From<CheckMessage> for CheckDef {
     fn from(c: CheckMessage) -> CheckDef {
-        CheckDef { name: c.name, expr: c.expr, comment: c.comment }
+        CheckDef { name: c.name, expr: c.expr, validated: !c.not_valid, comment: c.comment }
     }
 }
 

@@ -5,6 +5,7 @@ use sightline_context::catalog::{objects, relation_shown};
 use sightline_context::protect::policy::{PUBLIC, Policy, Predicate, RowSecurity, TablePolicy};
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::{TableDef, TableKind};
+use sightline_syntax::parser::object::literal;
 use sightline_syntax::words::ident;
 use sightline_types::error::Result;
 
@@ -17,7 +18,12 @@ pub(super) fn write_statements(ctx: &QueryContext, table: Option<&TableDef>) -> 
     let mut statements = Vec::from_iter(security.forced.then(|| write_switch("FORCE")));
     if matches!(table.kind, TableKind::MaterializedView | TableKind::Foreign) {
         statements.extend(security.enabled.then(|| write_switch("ENABLE")));
-        statements.extend(Policy::list(catalog, Some(table.id))?.iter().map(|found| write_policy(ctx, found, &name)));
+        for found in Policy::list(catalog, Some(table.id))? {
+            statements.push(write_policy(ctx, &found, &name));
+            let write_comment =
+                |text| format!("COMMENT ON POLICY {} ON {name} IS {}", ident(found.name), literal(text));
+            statements.extend(found.policy.comment.as_deref().map(write_comment).map(DumpedStatement::from));
+        }
     }
     Ok(statements)
 }

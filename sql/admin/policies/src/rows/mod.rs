@@ -78,6 +78,7 @@ fn alter_view(session: &mut Session, ctx: &QueryContext, statement: &PolicyState
             let stays = |option: &str| names.iter().all(|name| name != option);
             security.barrier = security.barrier.filter(|_| stays("security_barrier"));
             security.invoker = security.invoker.filter(|_| stays("security_invoker"));
+            security.check_cascades = security.check_cascades.filter(|_| stays("check_option"));
         }
         _ => {}
     }
@@ -98,7 +99,14 @@ fn alter_table(session: &mut Session, ctx: &Arc<QueryContext>, statement: &Polic
         PolicyAction::Create { name, is_permissive, command, clauses } => {
             let command =
                 Command::ALL.into_iter().find(|known| known.name() == *command).expect("the parser knows no other");
-            let blank = Policy { command, permissive: *is_permissive, roles: vec![PUBLIC], using: None, check: None };
+            let blank = Policy {
+                command,
+                permissive: *is_permissive,
+                roles: vec![PUBLIC],
+                using: None,
+                check: None,
+                comment: None,
+            };
             check_clauses(command, clauses, "WITH CHECK cannot be applied to SELECT or DELETE")?;
             let policy = apply_clauses(session, ctx, &table, blank, clauses)?;
             Some(policy.put(definitions, oid, &check_new_name(ctx, &table, name)?))
@@ -111,6 +119,10 @@ fn alter_table(session: &mut Session, ctx: &Arc<QueryContext>, statement: &Polic
         PolicyAction::Rename { name, to } => {
             let to = check_new_name(ctx, &table, to)?;
             Some(Op::PutDefinition(Definition { name: to, ..Definition::clone(find(name)?) }))
+        }
+        PolicyAction::Comment { name, text } => {
+            let policy = Policy { comment: text.clone(), ..decode_value(&find(name)?.value)? };
+            return session.apply(allowed, vec![policy.put(definitions, oid, name)]);
         }
         PolicyAction::Drop { name } => Some(Op::DropDefinition(find(name)?.id)),
         PolicyAction::Switch(switches) => {

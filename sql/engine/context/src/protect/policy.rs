@@ -51,6 +51,8 @@ pub struct Policy {
     pub roles: Vec<u32>,
     pub using: Option<Predicate>,
     pub check: Option<Predicate>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment: Option<String>,
 }
 
 impl Stored for Policy {
@@ -203,6 +205,9 @@ impl RowSecurity {
 pub struct ViewSecurity {
     pub barrier: Option<bool>,
     pub invoker: Option<bool>,
+    /// WITH CASCADED or LOCAL CHECK OPTION. It is only shown, since a view refuses every write.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_cascades: Option<bool>,
 }
 
 impl Stored for ViewSecurity {
@@ -220,19 +225,24 @@ impl ViewSecurity {
     /// These options in addition. One without a value is true.
     ///
     /// # Errors
-    /// 22023 for an unknown name or a value that is no boolean; 0A000 for `check_option`.
+    /// 22023 for an unknown name or value.
     pub fn with_options(mut self, options: &[(String, Option<String>)]) -> Result<ViewSecurity> {
         let invalid = |message| Error::new(SqlState::INVALID_PARAMETER_VALUE, message);
         for (name, value) in options {
+            let value = value.as_deref().unwrap_or("true");
             let option = match name.as_str() {
                 "security_barrier" => &mut self.barrier,
                 "security_invoker" => &mut self.invoker,
                 "check_option" => {
-                    return Err(Error::unsupported("WITH CHECK OPTION is not supported").hint("Views are read only."));
+                    self.check_cascades = Some(match value.to_ascii_lowercase().as_str() {
+                        "cascaded" => true,
+                        "local" => false,
+                        _ => return Err(invalid(format!("invalid value for enum option \"{name}\": {value}"))),
+                    });
+                    continue;
                 }
                 _ => return Err(invalid(format!("unrecognized parameter \"{name}\""))),
             };
-            let value = value.as_deref().unwrap_or("true");
             *option = Some(match value.to_ascii_lowercase().as_str() {
                 "true" | "t" | "on" | "yes" | "y" | "1" => true,
                 "false" | "f" | "off" | "no" | "n" | "0" => false,
@@ -258,7 +268,12 @@ impl ViewSecurity {
     /// The options as `pg_class.reloptions` has them.
     pub fn list_options(&self) -> Vec<String> {
         let options = [("security_barrier", self.barrier), ("security_invoker", self.invoker)];
-        options.into_iter().filter_map(|(name, value)| Some(format!("{name}={}", value?))).collect()
+        let switches = options.into_iter().filter_map(|(name, value)| Some(format!("{name}={}", value?)));
+        switches.chain(self.name_check_option().map(|name| format!("check_option={name}"))).collect()
+    }
+
+    pub fn name_check_option(&self) -> Option<&'static str> {
+        self.check_cascades.map(|cascades| if cascades { "cascaded" } else { "local" })
     }
 }
 

@@ -15,7 +15,7 @@ pub(super) fn strip_schema(name: &mut ObjectName) {
     let (Some(schema), Some(function)) = (schema.as_ident().map(fold), function.as_ident().map(fold)) else { return };
     if schema == "pg_catalog"
         || (schema == "information_schema" && function.starts_with("_pg_"))
-        || (schema == "public" && sightline_functions::contrib::is_in_public(&function))
+        || sightline_functions::contrib::is_in_schema(&schema, &function)
     {
         name.0.remove(0);
     }

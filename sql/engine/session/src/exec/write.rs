@@ -146,8 +146,14 @@ impl TableWriter {
         changed: Vec<ColumnId>,
     ) -> Result<TableWriter> {
         let mut writer = TableWriter::with_policies(ctx, table, (0..table.columns.len()).collect(), &[])?;
+        writer.skip_unvalidated_checks(&changed);
         writer.replaces(changed);
         Ok(writer)
+    }
+
+    /// For rows that were stored already, and so may violate a CHECK that is NOT VALID. Only `changed` have new values.
+    pub(crate) fn skip_unvalidated_checks(&mut self, changed: &[ColumnId]) {
+        self.shape.skip_unvalidated_checks(changed);
     }
 
     /// Screens rows that the caller has checked against the policies itself.

@@ -35,6 +35,8 @@ use super::class::classify_statement;
 use super::transaction::{Transaction, serialization_failure};
 use super::{Prepared, Session, TRIES_MAX};
 use crate::answer::Answer;
+use crate::statement::index::spares_writers;
+use crate::statement::table::only_validates;
 
 /// A transaction that holds this many locks takes no more for DDL, so that a large migration cannot fill the lock table.
 const LOCKS_MAX: usize = 4096;
@@ -206,6 +208,8 @@ impl Session {
 /// The relations that a statement locks before it runs.
 enum Targets<'a> {
     Altered(&'a ObjectName),
+    /// A table whose definition changes in a way that its writers need not know.
+    Annotated(&'a ObjectName),
     Truncated(&'a [ObjectName]),
     /// Those that a query names, and what of them must not change.
     Read(&'a Query, fn(u32) -> Resource),
@@ -214,9 +218,14 @@ enum Targets<'a> {
 impl Targets<'_> {
     fn find(body: &Body) -> Option<Targets<'_>> {
         match body {
+            Body::AlterTable(alter) if only_validates(alter) => Some(Targets::Annotated(&alter.name)),
             Body::AlterTable(alter) => Some(Targets::Altered(&alter.name)),
             Body::Index(statement) if let IndexStatement::Create(create) = &**statement => {
-                Some(Targets::Altered(&create.table))
+                Some(if spares_writers(create) {
+                    Targets::Annotated(&create.table)
+                } else {
+                    Targets::Altered(&create.table)
+                })
             }
             Body::Truncate(truncate) => Some(Targets::Truncated(&truncate.names)),
             Body::CreateView(view) => Some(Targets::Read(&view.query, Resource::Content)),
@@ -235,10 +244,14 @@ impl Targets<'_> {
             _ => None,
         };
         let claim_rows = |table| Resource::Rows(ctx.snapshot.catalog.find_root(table).0).write();
+        let find_owned =
+            |name| find_table(name).filter(|table| authorize(&ctx.identity, Action::ChangeTable(table)).is_ok());
         match self {
-            Targets::Altered(name) => find_table(name)
-                .filter(|table| authorize(&ctx.identity, Action::ChangeTable(table)).is_ok())
+            Targets::Altered(name) => find_owned(name)
                 .map_or_else(Vec::new, |table| vec![claim_rows(table.id), Resource::Content(table.id.0).write()]),
+            Targets::Annotated(name) => {
+                Vec::from_iter(find_owned(name).map(|table| Resource::Content(table.id.0).write()))
+            }
             Targets::Truncated(names) => {
                 let tables = names.iter().filter_map(find_table);
                 let allowed = tables.filter(|table| authorize(&ctx.identity, Action::Truncate(table)).is_ok());

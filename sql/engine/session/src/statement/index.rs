@@ -23,6 +23,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::IndexId;
 use sightline_types::keywords::quote_ident;
 
+pub(crate) use self::create::spares_writers;
 pub(super) use self::create::{choose_name, define_key};
 pub(super) use self::unique::check as check_unique;
 use super::{done, names, no_block, table};
@@ -144,7 +145,8 @@ fn drop(session: &mut Session, drop: &DropIndex) -> Result<()> {
         let ctx = session.context()?;
         let allowed = authorize(&ctx.identity, Action::ChangeTable(&def))?;
         let old = ctx.snapshot.catalog.table(def.id).ok_or_else(|| Error::internal("a table is missing"))?;
-        let mut table = TableDef { version: old.version + 1, ..(**old).clone() };
+        let spares_writers = drop.concurrently && !index.unique;
+        let mut table = TableDef { version: old.version + u32::from(!spares_writers), ..(**old).clone() };
         table.indexes.retain(|i| i.id != id);
         let what = format!("index {name}");
         table::drop_broken(session, &ctx, &mut table, &what, &what, drop.cascade)?;

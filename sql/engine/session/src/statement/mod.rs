@@ -13,7 +13,7 @@ mod extension;
 mod feature;
 pub(crate) mod function;
 mod grant;
-mod index;
+pub(crate) mod index;
 pub mod insert;
 mod layout;
 mod load;

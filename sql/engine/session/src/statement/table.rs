@@ -11,6 +11,7 @@ mod filling;
 mod foreign_keys;
 pub(super) mod generated;
 pub(crate) mod hypertable;
+mod ignored;
 pub mod keys;
 mod like;
 pub(super) mod partition;
@@ -40,6 +41,7 @@ use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
+pub(crate) use self::alter::only_validates;
 pub use self::alter::rename;
 pub(super) use self::alter::{alter, any_row, drop_column, name_all_rows, new_schema, no_new_rows};
 pub(super) use self::constraints::{cluster_on, drop_broken, tell};

@@ -558,11 +558,14 @@ fn create_view(p: &mut Parser, or_replace: bool, temporary: bool) -> Result<Body
         columns = p.parse_comma_separated(|p| p.parse_identifier())?;
         p.expect_token(&Token::RParen)?;
     }
-    let options = if words(p, &["WITH"]) { options(p)? } else { Vec::new() };
+    let mut options = if words(p, &["WITH"]) { options(p)? } else { Vec::new() };
     expect(p, "AS")?;
     let query = query(p)?;
-    if is_word(p, 0, "WITH") {
-        return Ok(unsupported(p, "WITH CHECK OPTION is not supported", Some("Views are read only.")));
+    if words(p, &["WITH"]) {
+        let scope = one_of(p, &["CASCADED", "LOCAL"]).unwrap_or("CASCADED");
+        expect(p, "CHECK")?;
+        expect(p, "OPTION")?;
+        options.push(("check_option".to_string(), Some(scope.to_string())));
     }
     Ok(Body::CreateView(Box::new(CreateView { name, or_replace, temporary, columns, options, query })))
 }
@@ -665,6 +668,10 @@ pub(super) fn alter_action(p: &mut Parser) -> Result<Vec<AlterAction>, ParserErr
     if is_word(p, 0, "RESET") {
         p.advance_token();
         return Ok(vec![AlterAction::ResetOptions(options(p)?.into_iter().map(|(k, _)| k).collect())]);
+    }
+    // Every table is logged, and none has OIDs.
+    if words(p, &["SET", "LOGGED"]) || words(p, &["SET", "UNLOGGED"]) || words(p, &["SET", "WITHOUT", "OIDS"]) {
+        return Ok(Vec::new());
     }
     if let Some(action) = p.maybe_parse(tuning)? {
         return Ok(vec![action]);

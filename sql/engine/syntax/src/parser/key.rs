@@ -161,7 +161,11 @@ fn parse_elements(p: &mut Parser, has_types: bool) -> Result<Elements, ParserErr
         } else if is_table_constraint(p) {
             match table_constraint(p)? {
                 Constraint::Key(key) => all.keys.push(key),
-                Constraint::Check(check) => all.checks.push(*check),
+                Constraint::Check(check) => {
+                    // A new table has no rows to leave unchecked.
+                    words(p, &["NOT", "VALID"]);
+                    all.checks.push(*check);
+                }
                 Constraint::Exclude => {
                     super::skip(p);
                     all.unsupported = Some("EXCLUDE".to_string());

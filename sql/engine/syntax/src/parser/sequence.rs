@@ -76,11 +76,10 @@ pub(super) fn create(p: &mut Parser, temporary: bool) -> Result<Body, ParserErro
 }
 
 pub(super) fn alter(p: &mut Parser, name: ast::ObjectName, if_exists: bool) -> Result<Body, ParserError> {
-    if words(p, &["SET", "LOGGED"]) || words(p, &["SET", "UNLOGGED"]) {
-        return Ok(Body::Unsupported("ALTER SEQUENCE … SET LOGGED is not supported".to_string(), None));
-    }
-    let options = options(p)?;
-    if options.is_empty() {
+    // Every sequence is logged.
+    let is_ignored = words(p, &["SET", "LOGGED"]) || words(p, &["SET", "UNLOGGED"]);
+    let options = if is_ignored { Vec::new() } else { options(p)? };
+    if options.is_empty() && !is_ignored {
         return p.expected("an option", p.peek_token());
     }
     Ok(Body::AlterSequence(Box::new(AlterSequence { name, if_exists, options })))

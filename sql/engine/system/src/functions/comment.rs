@@ -4,6 +4,7 @@ use sightline_context::catalog::by_oid::{self, Constraint};
 use sightline_context::catalog::rows::Value;
 use sightline_context::catalog::{objects, relation};
 use sightline_context::collation::Collation;
+use sightline_context::protect::policy::Policy;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 use sightline_types::ids::TypeId;
@@ -53,6 +54,11 @@ fn obj_description(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         && let Ok(Collation { comment: Some(comment), .. }) = Collation::get(&ctx.snapshot.catalog, oid)
     {
         return Ok(comment.into());
+    }
+    if of(args, "pg_policy")
+        && let Some(found) = Policy::list(&ctx.snapshot.catalog, None)?.into_iter().find(|found| found.id == oid)
+    {
+        return Ok(found.policy.comment.into());
     }
     if of(args, "pg_constraint")
         && let Some(comment) = constraint(ctx, oid)

@@ -150,9 +150,11 @@ fn pg_get_constraintdef(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let Some(oid) = args[0].oid() else { return Ok(Value::Null) };
     let found = match by_oid::constraint(ctx, oid) {
         Some(Constraint::Check(table, check)) => {
-            format!("CHECK ({})", indexdef::expression(table, &check.expr, pretty))
+            indexdef::print_check(check, &indexdef::expression(table, &check.expr, pretty))
         }
-        Some(Constraint::Domain(def, check)) => format!("CHECK ({})", indexdef::condition(ctx, def, check, pretty)),
+        Some(Constraint::Domain(def, check)) => {
+            indexdef::print_check(check, &indexdef::condition(ctx, def, check, pretty))
+        }
         Some(Constraint::Key(table, index)) => indexdef::constraint(table, index),
         Some(Constraint::Foreign(table, key)) => indexdef::foreign_key(ctx, table, key),
         None => {

@@ -110,7 +110,11 @@ fn define_table(ctx: &QueryContext, table: &TableDef) -> Result<Vec<String>> {
         later.extend(comment_constraint(&index.name, index.constraint_comment.as_deref()));
     }
     for check in &table.checks {
-        items.push(format!("CONSTRAINT {} CHECK ({})", quote_ident(&check.name), check.expr));
+        let item = format!("CONSTRAINT {} {}", quote_ident(&check.name), indexdef::print_check(check, &check.expr));
+        match check.validated {
+            true => items.push(item),
+            false => later.push(format!("ALTER TABLE {name} ADD {item}")),
+        }
         later.extend(comment_constraint(&check.name, check.comment.as_deref()));
     }
     for key in &table.foreign_keys {

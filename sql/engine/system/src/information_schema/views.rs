@@ -5,6 +5,7 @@ use sightline_context::catalog::access::may_know;
 use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::relation::{self, Relation};
 use sightline_context::catalog::rows::{Rows, Value};
+use sightline_context::protect::policy::ViewSecurity;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
@@ -33,7 +34,11 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             objects::schema_name(ctx, view.schema.0).map(str::to_string).into(),
             (&view.name).into(),
             shown(ctx, view.owner).then(|| view_definition(ctx, view, false)).into(),
-            "NONE".into(),
+            ViewSecurity::of(&ctx.snapshot.catalog, view.id.0)?
+                .name_check_option()
+                .unwrap_or("none")
+                .to_uppercase()
+                .into(),
             "NO".into(),
             "NO".into(),
             "NO".into(),

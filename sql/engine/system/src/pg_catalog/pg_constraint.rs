@@ -4,6 +4,7 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::catalog::{objects, system_index};
+use sightline_context::partition::find_parent;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::TableDef;
 use sightline_types::error::Result;
@@ -36,20 +37,23 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "confkey",
             "confdelsetcols",
             "connoinherit",
+            "coninhcount",
         ],
     );
     for (oid, table, check) in objects::checks(ctx) {
+        let parent = find_parent(&ctx.snapshot, table.id);
+        let is_inherited = parent.is_some_and(|parent| parent.checks.iter().any(|above| above.name == check.name));
         rows.push([
             oid.into(),
             (&check.name).into(),
             table.schema.0.into(),
             "c".into(),
-            true.into(),
+            check.validated.into(),
             table.id.0.into(),
             " ".into(),
             " ".into(),
             " ".into(),
-            true.into(),
+            (!is_inherited).into(),
             indexdef::expression(table, &check.expr, false).into(),
             0.into(),
             columns_of(table, &check.expr).into(),
@@ -60,6 +64,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             Value::Null,
             Value::Null,
             false.into(),
+            i32::from(is_inherited).into(),
         ]);
     }
     for (oid, def, check) in objects::domain_checks(ctx) {
@@ -68,7 +73,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             (&check.name).into(),
             def.schema.0.into(),
             "c".into(),
-            true.into(),
+            check.validated.into(),
             0.into(),
             " ".into(),
             " ".into(),
@@ -84,6 +89,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             Value::Null,
             Value::Null,
             false.into(),
+            0.into(),
         ]);
     }
     for (oid, table, index) in objects::keys(ctx) {
@@ -108,6 +114,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             Value::Null,
             Value::Null,
             true.into(),
+            0.into(),
         ]);
     }
     for index in system_index::all().iter().filter(|i| i.constraint != 0) {
@@ -132,6 +139,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             Value::Null,
             Value::Null,
             true.into(),
+            0.into(),
         ]);
     }
     for (oid, table, key) in objects::foreign_keys(ctx) {
@@ -157,6 +165,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             numbers(&key.referenced),
             if key.set_columns.is_empty() { Value::Null } else { numbers(&key.set_columns) },
             true.into(),
+            0.into(),
         ]);
     }
     rows.finish()

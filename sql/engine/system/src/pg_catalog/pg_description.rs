@@ -10,6 +10,7 @@ use sightline_context::catalog::fixed;
 use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
+use sightline_context::protect::policy::Policy;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
@@ -23,6 +24,8 @@ pub(crate) const PG_TYPE: u32 = 1247;
 pub(crate) const PG_CONSTRAINT: u32 = 2606;
 /// `pg_class.oid` of `pg_namespace`.
 pub(crate) const PG_NAMESPACE: u32 = 2615;
+/// `pg_class.oid` of `pg_policy`.
+const PG_POLICY: u32 = 3256;
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, ["objoid", "classoid", "objsubid", "description"]);
@@ -76,6 +79,11 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     for collation in sightline_context::collation::Collation::list(&ctx.snapshot.catalog)? {
         if let Some(comment) = &collation.comment {
             push(collation.id, super::pg_collation::PG_COLLATION, 0, comment);
+        }
+    }
+    for found in Policy::list(&ctx.snapshot.catalog, None)? {
+        if let Some(comment) = &found.policy.comment {
+            push(found.id, PG_POLICY, 0, comment);
         }
     }
     // PostgreSQL's own is among the fixed rows.

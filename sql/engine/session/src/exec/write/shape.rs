@@ -52,6 +52,7 @@ pub(crate) struct Shape {
     defaults: HashMap<usize, Fill>,
     policies: Option<Box<RowCheck>>,
     checks: Vec<Check>,
+    skips_unvalidated: bool,
     expectations: Vec<EnforcedRule>,
     /// By position of the column.
     domains: Vec<(usize, DomainChecks)>,
@@ -101,6 +102,7 @@ enum Fill {
 
 struct Check {
     name: String,
+    is_validated: bool,
     holds: Arc<dyn PhysicalExpr>,
 }
 
@@ -165,12 +167,18 @@ impl Shape {
             defaults: HashMap::new(),
             policies: RowCheck::new(ctx, table, commands, Subject::NewRow)?,
             checks,
+            skips_unvalidated: false,
             expectations,
             domains,
             filter: None,
             generated: Generated::of(ctx, table)?,
             known: None,
         })
+    }
+
+    pub(super) fn skip_unvalidated_checks(&mut self, changed: &[ColumnId]) {
+        self.skips_unvalidated = true;
+        self.domains.retain(|(position, _)| changed.contains(&self.table.columns[*position].id));
     }
 
     /// Leaves out rows that a condition over the table's columns does not hold for (COPY … WHERE).
@@ -309,7 +317,7 @@ impl Shape {
         }
         let options = RecordBatchOptions::new().with_row_count(Some(rows));
         let batch = RecordBatch::try_new_with_options(self.schema.clone(), columns, &options)?;
-        for check in &self.checks {
+        for check in self.checks.iter().filter(|check| check.is_validated || !self.skips_unvalidated) {
             if let Some(row) = first_failing(check.holds.as_ref(), &batch)? {
                 let text = format!(
                     "new row for relation \"{}\" violates check constraint \"{}\"",
@@ -355,7 +363,13 @@ impl Shape {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(new) => {
                     let shape = Shape::with_policies(&self.ctx, leaf, (0..leaf.columns.len()).collect(), &[])?;
-                    new.insert(Shape { partitions: None, ..shape })
+                    // The values have passed their domains already.
+                    new.insert(Shape {
+                        partitions: None,
+                        domains: Vec::new(),
+                        skips_unvalidated: self.skips_unvalidated,
+                        ..shape
+                    })
                 }
             };
             let columns = leaf.columns.iter().filter_map(|column| rows.column_by_name(&column.name).cloned());
@@ -461,7 +475,11 @@ fn checks(ctx: &Arc<QueryContext>, table: &TableDef) -> Result<Vec<Check>> {
         let planned = plan_table_expr(ctx, &parser::parse_expr(text)?, &schema, table)?;
         compile(ctx, planned, &schema)
     };
-    table.checks.iter().map(|c| Ok(Check { name: c.name.clone(), holds: compiled(&c.expr)? })).collect()
+    table
+        .checks
+        .iter()
+        .map(|c| Ok(Check { name: c.name.clone(), is_validated: c.validated, holds: compiled(&c.expr)? }))
+        .collect()
 }
 
 pub(super) fn evaluated(expr: &dyn PhysicalExpr, batch: &RecordBatch) -> Result<ArrayRef> {

@@ -35,6 +35,12 @@ use crate::session::Session;
 use crate::statement::table::routines::qualify_routines;
 use crate::statement::{done, names, no_block, table};
 
+/// Whether the table can keep its version, so that open writes stay valid. Only a unique index binds rows, and OPTIMIZE finds the parts
+/// that lack a text search index by their version.
+pub(crate) fn spares_writers(create: &CreateIndex) -> bool {
+    create.concurrently && !create.unique && !matches!(create.method.as_deref(), Some("gin" | "gist"))
+}
+
 pub(super) async fn run(session: &mut Session, create: &CreateIndex) -> Result<Answer> {
     if create.concurrently {
         no_block(session, "CREATE INDEX CONCURRENTLY")?;
@@ -71,7 +77,7 @@ pub(super) async fn run(session: &mut Session, create: &CreateIndex) -> Result<A
         session.notice(notice);
     }
     let mut table = (*old).clone();
-    table.version += 1;
+    table.version += u32::from(!spares_writers(create));
     let (name, unique) = (index.name.clone(), index.unique);
     table.indexes.push(index);
     session.apply(allowed, vec![Op::PutTable(table)])?;

@@ -19,6 +19,7 @@ use sightline_context::sequence::reference;
 use sightline_context::table_columns::add_column;
 use sightline_plan::{evaluate, plan_expr, plan_query, run as run_plan};
 use sightline_storage::catalog::{IndexDef, PartitionExpr, TableDef, TableKind};
+use sightline_storage::cluster::CONSTRAINTS_LEVEL;
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
 use sightline_syntax::parser::definition::{AlterAction, AlterTable, Kind, Rename, RenameTo, Tuning};
@@ -31,9 +32,10 @@ use sightline_types::sql_type::SqlType;
 use super::create::{add_check, check_constraint, column_def, default_text, exists};
 use super::filled::NewSequences;
 use super::rewrite::Rewrite;
-use super::{check_views, constraints, filling, generated, keys, partition, readers, retype};
+use super::{check_views, constraints, filling, generated, ignored, keys, partition, readers, retype};
 use crate::answer::Answer;
 use crate::session::Session;
+use crate::statement::feature::require_level;
 use crate::statement::index::check_unique;
 use crate::statement::{done, layout, names, no_block, sequence};
 
@@ -74,6 +76,10 @@ fn only_describes_rows(action: &AlterAction) -> bool {
         }
         other => matches!(other, Table::DropColumn { .. }),
     }
+}
+
+pub(crate) fn only_validates(alter: &AlterTable) -> bool {
+    alter.actions.iter().all(|action| matches!(action, AlterAction::ValidateConstraint(_)))
 }
 
 pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<Answer> {
@@ -125,7 +131,11 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
             AlterAction::DropConstraint { name, if_exists, cascade } => {
                 constraints::drop(session, &ctx, &mut table, name, *if_exists, *cascade)?;
             }
-            AlterAction::ValidateConstraint(name) => constraints::validate(&mut table, name)?,
+            AlterAction::ValidateConstraint(name) => {
+                let check = table.checks.iter().find(|check| check.name == *name && !check.validated);
+                scans.extend(check.map(|check| build_violation_scan(&table, name, &check.expr)));
+                constraints::validate(&mut table, name)?;
+            }
             AlterAction::AlterConstraint(key) => constraints::alter(&mut table, key)?,
             AlterAction::ClusterOn(index) => constraints::cluster_on(&mut table, index.as_deref())?,
             AlterAction::Tune(name, Tuning::Collation(collation)) => {
@@ -163,7 +173,9 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
         table.columns.iter_mut().for_each(|c| c.missing = None);
         scans.clear();
     }
-    table.version = old.version + 1;
+    // Writers already obey a constraint that is being validated, so they can go on.
+    let spares_writers = only_validates(alter);
+    table.version = old.version + u32::from(!spares_writers);
     let mut ops = made.ops(table.id);
     ops.push(Op::PutTable(table.clone()));
     ops.extend(more);
@@ -182,7 +194,7 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
         rewrite.run(session, &ctx, allowed, &old).await?;
     }
     let changed = session.context()?;
-    if !scans.is_empty() || !asked.unique.is_empty() {
+    if !spares_writers && (!scans.is_empty() || !asked.unique.is_empty()) {
         session.apply(allowed, no_new_rows(&changed, table.id))?;
     }
     let now = changed.snapshot.catalog.table(table.id).cloned().unwrap_or_else(|| old.clone());
@@ -273,15 +285,21 @@ fn apply(
         }
         Alter::AlterColumn { column_name, op } => alter_column(ctx, (old, table), &fold(column_name), op, work),
         Alter::AddConstraint { constraint, not_valid } => {
-            if *not_valid {
-                return Err(Error::unsupported("NOT VALID constraints are not supported"));
-            }
             let (name, expr, column) = check_constraint(constraint)?;
-            add_checked(ctx, table, name, &expr, column.as_deref(), work.scans)
+            if !*not_valid {
+                return add_checked(ctx, table, name, &expr, column.as_deref(), work.scans);
+            }
+            require_level(ctx, CONSTRAINTS_LEVEL, "a CHECK that is NOT VALID")?;
+            let name = add_check(ctx, table, name, &expr, column.as_deref())?;
+            table.checks.iter_mut().filter(|check| check.name == name).for_each(|check| check.validated = false);
+            Ok(())
         }
         Alter::RenameConstraint { old_name, new_name } => {
             constraints::rename(ctx, table, &fold(old_name), &fold(new_name))
         }
+        Alter::ReplicaIdentity { identity } => ignored::check_replica_identity(table, identity),
+        Alter::EnableTrigger { name } => ignored::check_trigger_name(table, name),
+        Alter::DisableTrigger { name } => ignored::check_disabled_triggers(ctx, table, name),
         Alter::EnableRowLevelSecurity
         | Alter::DisableRowLevelSecurity
         | Alter::ForceRowLevelSecurity
@@ -303,10 +321,17 @@ fn add_checked(
     scans: &mut Vec<MustBeEmpty>,
 ) -> Result<()> {
     let name = add_check(ctx, table, name, expr, column)?;
-    let text = format!("check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name);
-    let error = Error::new(SqlState::new("23514"), text);
-    scans.push(MustBeEmpty { condition: format!("NOT ({expr})"), before: false, error });
+    scans.push(build_violation_scan(table, &name, &expr.to_string()));
     Ok(())
+}
+
+fn build_violation_scan(table: &TableDef, check: &str, condition: &str) -> MustBeEmpty {
+    let text = format!("check constraint \"{check}\" of relation \"{}\" is violated by some row", table.name);
+    MustBeEmpty {
+        condition: format!("NOT ({condition})"),
+        before: false,
+        error: Error::new(SqlState::CHECK_VIOLATION, text),
+    }
 }
 
 fn nulls(table: &TableDef, column: &str) -> MustBeEmpty {

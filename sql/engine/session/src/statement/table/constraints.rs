@@ -147,7 +147,8 @@ pub(super) fn validate(table: &mut TableDef, name: &str) -> Result<()> {
         key.validated = true;
         return Ok(());
     }
-    if table.checks.iter().any(|c| c.name == name) {
+    if let Some(check) = table.checks.iter_mut().find(|c| c.name == name) {
+        check.validated = true;
         return Ok(());
     }
     Err(wrong(table, name, "foreign key or check constraint"))

@@ -482,6 +482,6 @@ pub(super) fn add_check(
         let text = format!("constraint \"{name}\" for relation \"{}\" already exists", table.name);
         return Err(Error::new(SqlState::DUPLICATE_OBJECT, text));
     }
-    table.checks.push(CheckDef { name: name.clone(), expr: expr.to_string(), comment: None });
+    table.checks.push(CheckDef { name: name.clone(), expr: expr.to_string(), validated: true, comment: None });
     Ok(name)
 }

@@ -139,6 +139,7 @@ impl<'a> Template<'a> {
         for check in self.source.checks.iter().filter(|_| self.includes(LikeOption::Constraints)) {
             keys::not_taken(table, &check.name)?;
             let mut copy = check.clone();
+            copy.validated = true;
             copy.comment = self.copy(LikeOption::Comments, &check.comment);
             table.checks.push(copy);
         }

@@ -14,7 +14,7 @@ use sightline_context::authorize::Allowed;
 use sightline_context::query::QueryContext;
 use sightline_integrity::changes::KeyTracker;
 use sightline_plan::{plan_query, run as run_plan};
-use sightline_storage::catalog::TableDef;
+use sightline_storage::catalog::{ColumnDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
 use sightline_syntax::words::ident;
@@ -66,6 +66,13 @@ impl Rewrite {
         let planned = plan_query(ctx, &parser::query(&text)?, &[])?;
         let columns = insert::source_columns(&planned);
         let mut writer = TableWriter::with_policies(&changed, &table, copied.iter().map(|(n, _)| *n).collect(), &[])?;
+        let is_changed = |column: &&ColumnDef| {
+            self.reshaped.is_some()
+                || column.generated.is_some()
+                || old.column_by_id(column.id).is_none()
+                || self.retyped.iter().any(|(id, _)| *id == column.id)
+        };
+        writer.skip_unvalidated_checks(&Vec::from_iter(table.columns.iter().filter(is_changed).map(|c| c.id)));
         let mut rows = run_plan(ctx, planned, Vec::new()).await?;
         while let Some(batch) = rows.try_next().await? {
             let batch = match &self.reshaped {

@@ -18,6 +18,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_plan::{VALUE, plan_expr};
 use sightline_storage::catalog::{CheckDef, DomainDef, TableDef, TypeBody, TypeDef};
+use sightline_storage::cluster::CONSTRAINTS_LEVEL;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::definition::Kind;
 use sightline_syntax::parser::parse_expr;
@@ -118,7 +119,7 @@ fn add_check(
         let text = format!("constraint \"{name}\" for domain \"{domain}\" already exists");
         return Err(Error::new(SqlState::DUPLICATE_OBJECT, text));
     }
-    def.checks.push(CheckDef { name, expr: expr.to_string(), comment: None });
+    def.checks.push(CheckDef { name, expr: expr.to_string(), validated: true, comment: None });
     Ok(())
 }
 
@@ -151,6 +152,9 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterDomain) -> Result<
                 let text = "contains values that violate the new constraint";
                 let not = parse_expr(&format!("NOT ({expr})"))?;
                 forbidden = Some((not, SqlState::CHECK_VIOLATION, text));
+            } else if let Some(check) = body.checks.last_mut() {
+                // Older nodes accept NOT VALID too, but cannot store the mark.
+                check.validated = !ctx.meta.supports(CONSTRAINTS_LEVEL);
             }
         }
         DomainAction::DropConstraint { name, if_exists } => {
@@ -173,8 +177,9 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterDomain) -> Result<
             found.ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, text()))?.name = names::new_name(to)?;
         }
         DomainAction::Validate(name) => {
-            let found = body.checks.iter().find(|c| c.name == *name);
+            let found = body.checks.iter_mut().find(|c| c.name == *name);
             let check = found.ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, missing(name)))?;
+            check.validated = true;
             let not = parse_expr(&format!("NOT ({})", check.expr))?;
             let text = "contains values that violate the new constraint";
             forbidden = Some((not, SqlState::CHECK_VIOLATION, text));

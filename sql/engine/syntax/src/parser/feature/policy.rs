@@ -1,4 +1,4 @@
-//! CREATE, ALTER and DROP POLICY, the row security switches of ALTER TABLE, and the options of ALTER VIEW.
+//! CREATE, ALTER, DROP and COMMENT ON POLICY, the row security switches of ALTER TABLE, and the options of ALTER VIEW.
 
 use std::sync::Arc;
 
@@ -8,7 +8,9 @@ use sqlparser::tokenizer::Token;
 
 use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::tenant::role_name;
-use crate::parser::tokens::{cascade, expect, is_word, name, object, one_of, optional, options, own_name, words};
+use crate::parser::tokens::{
+    cascade, expect, is_word, name, object, one_of, optional, options, own_name, string, words,
+};
 
 /// A statement about the row security of one relation.
 #[derive(Clone, Debug)]
@@ -38,6 +40,10 @@ pub enum PolicyAction {
     Drop {
         name: String,
     },
+    Comment {
+        name: String,
+        text: Option<String>,
+    },
     Switch(Vec<Switch>),
     SetViewOptions(Vec<(String, Option<String>)>),
     ResetViewOptions(Vec<String>),
@@ -64,6 +70,7 @@ impl FeatureStatement for PolicyStatement {
             PolicyAction::Create { .. } => "CREATE POLICY",
             PolicyAction::Alter { .. } | PolicyAction::Rename { .. } => "ALTER POLICY",
             PolicyAction::Drop { .. } => "DROP POLICY",
+            PolicyAction::Comment { .. } => "COMMENT",
             PolicyAction::Switch(_) => "ALTER TABLE",
             PolicyAction::SetViewOptions(_) | PolicyAction::ResetViewOptions(_) => "ALTER VIEW",
         }
@@ -84,6 +91,11 @@ pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
         let (name, relation) = parse_names(p)?;
         cascade(p);
         Some(PolicyStatement { relation, if_exists, action: PolicyAction::Drop { name } })
+    } else if words(p, &["COMMENT", "ON", "POLICY"]) {
+        let (name, relation) = parse_names(p)?;
+        expect(p, "IS")?;
+        let text = if words(p, &["NULL"]) { None } else { Some(string(p)?).filter(|text| !text.is_empty()) };
+        Some(PolicyStatement { relation, if_exists: false, action: PolicyAction::Comment { name, text } })
     } else if is_word(p, 0, "ALTER")
         && ["TABLE", "VIEW", "MATERIALIZED", "SEGMENT"].iter().any(|noun| is_word(p, 1, noun))
     {

@@ -151,6 +151,12 @@ fn check_columns(parent: &TableDef, child: &TableDef) -> Result<()> {
                     "child table \"{table}\" has different definition for check constraint \"{name}\""
                 ));
             }
+            Some(own) if check.validated && !own.validated => {
+                let table = &child.name;
+                let text =
+                    format!("constraint \"{name}\" conflicts with NOT VALID constraint on child table \"{table}\"");
+                return Err(Error::new(SqlState::new("42P17"), text));
+            }
             Some(_) => {}
         }
     }

@@ -148,6 +148,10 @@ fn propagate_down(session: &mut Session, allowed: Allowed, old: &TableDef, new: 
             if !has_check(&child, &check.name) {
                 keys::not_taken(&child, &check.name)?;
                 child.checks.push(check.clone());
+            } else if check.validated {
+                // The scan of the parent has covered the partition's rows.
+                let same = child.checks.iter_mut().filter(|own| own.name == check.name && own.expr == check.expr);
+                same.for_each(|own| own.validated = true);
             }
         }
         if !only {

@@ -59,6 +59,7 @@ pub(super) async fn copy_rows(
     let planned = plan_query(before, &query, &[])?;
     let columns = insert::source_columns(&planned);
     let mut writer = TableWriter::with_policies(after, &table, targets, &[])?;
+    writer.skip_unvalidated_checks(&[]);
     let mut rows = run_plan(before, planned, Vec::new()).await?;
     while let Some(batch) = rows.try_next().await? {
         writer.write(typed(batch, &columns)?).await?;
