@@ -115,8 +115,14 @@ class Drivers(ServerTest):
             (f"'1 day', {time}, origin => %s", ["2025-01-01 06:00Z"], "2025-03-30 06:00:00+00"),
             (f"'1 day', {time}, \"offset\" => %s", ["2 hours"], "2025-03-30 02:00:00+00"),
         ]:
-            row = self.db.raw.execute(f"SELECT time_bucket({arguments})::text", values).fetchone()
-            self.assertEqual(row, (expected,))
+            # A prepared statement is planned again, with the types that were inferred.
+            for prepare in (False, True, True):
+                cursor = self.db.raw.execute(f"SELECT time_bucket({arguments})::text", values, prepare=prepare)
+                self.assertEqual(cursor.fetchone(), (expected,))
+        self.db.run("CREATE TABLE t (at timestamptz)")
+        self.db.raw.execute(f"INSERT INTO t SELECT time_bucket(%s, {time})", ["1 hour"])
+        self.db.raw.execute("UPDATE t SET at = time_bucket(%s, at)", ["1 day"])
+        self.assertEqual(self.db.run("TABLE t"), "2025-03-30 00:00:00+00")
 
     def test_sys_is_reachable_but_not_listed(self):
         self.assertEqual(self.db.run("SELECT count(*) >= 0 FROM pg_stat_statements"), "t")

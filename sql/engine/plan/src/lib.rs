@@ -47,7 +47,7 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use arrow::datatypes::{DataType, FieldRef};
+use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::common::DFSchema;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::execution::session_state::SessionState;
@@ -246,6 +246,7 @@ fn found_parameters(plan: &LogicalPlan) -> Result<Vec<(usize, SqlType)>> {
                         found.push((n - 1, SqlType::Array(Box::new(item))));
                     }
                     found.extend(common_type::parameters(e, &schema));
+                    found.extend(infer_arguments(e, &schema).unwrap_or_default());
                     Ok(TreeNodeRecursion::Continue)
                 })
             })
@@ -254,6 +255,30 @@ fn found_parameters(plan: &LogicalPlan) -> Result<Vec<(usize, SqlType)>> {
     });
     looked.map_err(from_datafusion)?;
     Ok(found)
+}
+
+/// The types of untyped parameters in a call that cannot take them as text, such as `time_bucket($1, at)`. Analysis infers them
+/// only for the functions that PostgreSQL has.
+fn infer_arguments(expr: &Expr, schema: &DFSchema) -> Option<Vec<(usize, SqlType)>> {
+    let Expr::ScalarFunction(call) = expr else { return None };
+    let find_untyped = |argument: &Expr| match argument {
+        Expr::Placeholder(open) if open.field.is_none() => open.id[1..].parse::<usize>().ok()?.checked_sub(1),
+        _ => None,
+    };
+    call.args.iter().find_map(find_untyped)?;
+    let resolve_with = |untyped: DataType| {
+        let find_type = |e: &Expr| find_untyped(e).map_or_else(|| e.get_type(schema).ok(), |_| Some(untyped.clone()));
+        sightline_functions::numeric::targets(&call.func, &call.args.iter().map(find_type).collect::<Option<Vec<_>>>()?)
+    };
+    if resolve_with(DataType::Utf8View).is_some() {
+        return None;
+    }
+    // Utf8 is the type of an untyped literal.
+    let wanted = call.args.iter().zip(resolve_with(DataType::Utf8)?);
+    let scalars = wanted.filter(|(_, ty)| ty.is_primitive() || *ty == DataType::Boolean);
+    Some(Vec::from_iter(
+        scalars.filter_map(|(e, ty)| Some((find_untyped(e)?, SqlType::of_field(&Field::new("", ty, true))))),
+    ))
 }
 
 /// The most columns of a result: two of the widest tables side by side (PostgreSQL's limit is 1664).
