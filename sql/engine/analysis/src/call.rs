@@ -226,6 +226,11 @@ impl<'a> Analysis<'a> {
             }
             return Ok(OPEN);
         }
+        // As in `json_agg(t.* ORDER BY t.id)`, whose columns need no GROUP BY.
+        if strange && f.over.is_none() && !kinds.is_empty() && kinds.iter().all(|known| known.kind == Kind::Aggregate) {
+            self.aggregate_may_stand(expr, around.unwrap_or_default(), f.name.span().start)?;
+            return Ok(OPEN);
+        }
         if own || strange || elsewhere(&f.name) {
             return Ok(OPEN);
         }

@@ -46,10 +46,10 @@ struct Operator {
     result: Ty,
 }
 
-/// Access lists are texts here.
+/// Access lists and JSON paths are texts here.
 fn held(ty: Ty) -> Ty {
     match ty {
-        1033 => TEXT,
+        1033 | 4072 => TEXT,
         1034 => 1009,
         other => other,
     }

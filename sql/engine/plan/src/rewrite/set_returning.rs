@@ -28,6 +28,7 @@ use sightline_types::sql_type::SqlType;
 
 use super::calls::strip_schema;
 use super::from_functions::{is_number, numbers, series_query, set_returning, table_alias, typed};
+use super::select_list::bare;
 
 /// Puts the columns of such functions in the place of their rows, in all select lists.
 pub(super) fn by_columns(query: &mut Query) {
@@ -189,7 +190,7 @@ pub(super) fn in_row_order(query: &mut Query) {
 
 /// A set that is sorted by: the item of the select list that says the same, or one of its own.
 fn taken_apart_as(key: &mut Expr, items: &[SelectItem]) {
-    let mut set = key.clone();
+    let mut set = bare(key).clone();
     set_returning(&mut set);
     if lists_of(&set).is_empty() {
         return;
@@ -212,7 +213,7 @@ fn is_grouped(select: &Select, n: usize, item: &SelectItem) -> bool {
     keys.iter().any(|key| match key {
         Expr::Identifier(key) if name.as_ref().is_some_and(|name| *name == fold(key)) => true,
         key if is_number(key) => key.to_string() == (n + 1).to_string(),
-        key => key == expr,
+        key => bare(key) == bare(expr),
     })
 }
 

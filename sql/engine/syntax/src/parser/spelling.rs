@@ -11,7 +11,7 @@ pub(super) fn respelled(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     let tokens = super::clause::analytics::respell_calls(super::clause::insert_source::unwrap_source(tokens));
     let tokens = current_schema(symmetric(order_using(expand_table(joined_strings(signs(names(quantified(tokens))))))));
     let tokens = joins::plain(grouping::plain(frames::plain(subqueries::plain(tails::plain(dropped(
-        record_aliases(array_types(tokens)),
+        record_aliases(array_types(respell_missing_types(tokens))),
     ))))));
     search::plain(inherited::plain(fields::plain(double_equals(is_null(precise_intervals(tokens))))))
 }
@@ -177,12 +177,34 @@ fn quantified(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
         let places = (at + 1..tokens.len()).filter(|n| significant(&&tokens[*n])).take(6).collect::<Vec<_>>();
         let words = places.iter().map(|n| tokens[*n].token.to_string().to_lowercase()).collect::<Vec<_>>();
         let operator = match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-            ["(", "pg_catalog", ".", _, ")", "any" | "some" | "all"] => 3,
+            ["(", _, ".", _, ")", "any" | "some" | "all"] => 3,
             ["(", _, ")", "any" | "some" | "all", ..] => 1,
             _ => continue,
         };
         for n in (at..=places[operator + 1]).filter(|n| *n != places[operator]) {
             tokens[n].token = Token::Whitespace(Whitespace::Space);
+        }
+    }
+    tokens
+}
+
+/// Dumps cast literals to `unknown` and `jsonpath`. Such a literal stays untyped, and any other path is a `text`.
+fn respell_missing_types(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    for at in 1..tokens.len().saturating_sub(1) {
+        let (Token::DoubleColon, Token::Word(word)) = (&tokens[at].token, &tokens[at + 1].token) else { continue };
+        let [is_path, is_unknown] = ["jsonpath", "unknown"].map(|name| word.value.eq_ignore_ascii_case(name));
+        let goes_on = tokens.get(at + 2).is_some_and(|next| matches!(next.token, Token::Period | Token::LBracket));
+        if word.quote_style.is_some() || goes_on || !(is_path || is_unknown) {
+            continue;
+        }
+        let is_literal = matches!(
+            tokens[at - 1].token,
+            Token::SingleQuotedString(_) | Token::EscapedStringLiteral(_) | Token::Placeholder(_)
+        ) || keyword(&tokens[at - 1]) == Keyword::NULL;
+        if is_literal {
+            tokens[at..at + 2].iter_mut().for_each(|token| token.token = Token::Whitespace(Whitespace::Space));
+        } else if is_path {
+            tokens[at + 1].token = Token::make_keyword("TEXT");
         }
     }
     tokens
