@@ -36,16 +36,18 @@ class Tool:
     version: list
     apt: list = dataclasses.field(default_factory=list)
     pip: list = dataclasses.field(default_factory=list)
-    # False if one of its dependencies is published only as source.
-    wheels_only: bool = True
+    # For dependencies without a wheel: Debian's packages of them. If one is not used, its `name-version` and the text of
+    # a module to take its place are enough.
+    debian_modules: list = dataclasses.field(default_factory=list)
+    placeholders: dict = dataclasses.field(default_factory=dict)
     npm: list = dataclasses.field(default_factory=list)
     # A virtual environment in the cache: a shared one, unless it needs one of its own.
     venv: str = "venv"
     timeout: int = TIMEOUT
 
     def install(self):
-        install_apt(self.apt)
-        install_pip(self.pip, self.venv, self.wheels_only)
+        install_apt(self.apt + self.debian_modules)
+        install_pip(self.pip, self.venv, self.debian_modules, self.placeholders)
         install_npm(self.npm)
 
     def environment(self, server, peer):
@@ -113,7 +115,24 @@ def install_apt(packages):
             must([*apt, "install", "-y", "--no-install-recommends", *missing])
 
 
-def install_pip(packages, venv="venv", wheels_only=True):
+def link_debian_modules(site: Path, packages: list[str]) -> None:
+    for package in packages:
+        for path in map(Path, subprocess.check_output(["dpkg", "--listfiles", package], text=True).splitlines()):
+            if path.parent.name == "dist-packages" and not (site / path.name).exists():
+                (site / path.name).symlink_to(path)
+
+
+def write_placeholders(site: Path, placeholders: dict[str, str]) -> None:
+    """Makes pip regard these distributions as installed."""
+    for distribution, source in placeholders.items():
+        name, version = distribution.rsplit("-", 1)
+        info = site / f"{distribution}.dist-info"
+        info.mkdir(exist_ok=True)
+        (info / "METADATA").write_text(f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n")
+        (site / f"{name}.py").write_text(source)
+
+
+def install_pip(packages, venv, debian_modules, placeholders):
     """A file lists what was asked for before, since pip takes seconds to find that out."""
     python, listed = CACHE / venv / "bin/python", CACHE / venv / "installed.txt"
     with locked(venv):
@@ -121,8 +140,10 @@ def install_pip(packages, venv="venv", wheels_only=True):
             must([sys.executable, "-m", "venv", CACHE / venv])
         have = set(listed.read_text().splitlines()) if listed.exists() else set()
         if not have.issuperset(packages):
-            options = ["--only-binary=:all:"] if wheels_only else []
-            must([python, "-m", "pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check", *options, *packages])
+            site = next((CACHE / venv).glob("lib/python*/site-packages"))
+            link_debian_modules(site, debian_modules)
+            write_placeholders(site, placeholders)
+            must([python, "-m", "pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check", "--only-binary=:all:", *packages])
             listed.write_text("\n".join(sorted(have.union(packages))))
 
 
