@@ -31,6 +31,9 @@ const REPLICA_LAG: &str = "replica_lag";
 /// A former setting that old dumps turn off. As in PostgreSQL it is not listed, and cannot be turned on.
 const WITH_OIDS: &str = "default_with_oids";
 
+/// A later setting that pg_dump and pg_restore turn off since version 17. It is not listed either, and cannot be turned on.
+const TRANSACTION_TIMEOUT: &str = "transaction_timeout";
+
 /// One setting as the table describes it.
 #[derive(Clone, Copy, Debug)]
 pub struct Setting {
@@ -230,6 +233,7 @@ impl Settings {
         match position(name) {
             Some(n) => Some(&self.values[n]),
             None if name.eq_ignore_ascii_case(WITH_OIDS) => Some("off"),
+            None if name.eq_ignore_ascii_case(TRANSACTION_TIMEOUT) => Some("0"),
             None if name.eq_ignore_ascii_case("role") => Some(self.role()),
             None => self.custom.get(&name.to_lowercase()).map(String::as_str).or_else(|| self.find_node_value(name)),
         }
@@ -311,6 +315,9 @@ impl Settings {
         }
         if name.eq_ignore_ascii_case(WITH_OIDS) {
             return values.map_or(Ok(()), |values| value::check_without_oids(name, &values.join(", ")));
+        }
+        if name.eq_ignore_ascii_case(TRANSACTION_TIMEOUT) {
+            return values.map_or(Ok(()), |values| value::check_without_timeout(name, &values.join(", ")));
         }
         if !name.contains('.') {
             return Err(unrecognized(name));

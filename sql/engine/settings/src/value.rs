@@ -90,6 +90,17 @@ pub(super) fn check_without_oids(name: &str, text: &str) -> Result<()> {
     }
 }
 
+/// # Errors
+/// 0A000 for a limit, 22023 for what is no duration.
+pub(super) fn check_without_timeout(name: &str, text: &str) -> Result<()> {
+    match number(text, Unit::Milliseconds) {
+        Ok(0.0) => Ok(()),
+        Ok(1.0..) => Err(Error::unsupported(format!("parameter \"{name}\" can only be 0"))
+            .hint("Use statement_timeout and idle_in_transaction_session_timeout.")),
+        _ => Err(invalid(name, text)),
+    }
+}
+
 fn invalid_parameter(message: String) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }

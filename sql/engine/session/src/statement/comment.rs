@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use datafusion::sql::sqlparser::ast;
+use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{resolve_object_view, resolve_relation};
-use sightline_storage::catalog::ObjectDef;
+use sightline_context::user_types;
+use sightline_storage::catalog::{ObjectDef, TypeBody};
 use sightline_storage::command::Op;
 use sightline_syntax::parser::definition::{CommentOn, Kind};
 use sightline_types::error::{Error, Result, SqlState};
@@ -65,7 +67,19 @@ fn column(session: &mut Session, ctx: &Arc<QueryContext>, name: &ast::ObjectName
         let text = format!("column \"{column}\" of relation \"{relation}\" does not exist");
         Error::new(SqlState::UNDEFINED_COLUMN, text)
     };
-    match resolve_relation(ctx, &relation)? {
+    let found = resolve_relation(ctx, &relation);
+    if found.is_err()
+        && let Ok(composite) = user_types::user_type(ctx, &relation)
+        && let TypeBody::Composite(fields) = &composite.body
+    {
+        authorize(&ctx.identity, Action::ChangeType(&composite))?;
+        fields.iter().find(|(name, _)| *name == column).ok_or_else(|| missing(&composite.name))?;
+        if text.is_some() {
+            session.notice(Notice::warning(SqlState::new("01000"), "comments on the fields of a type are not stored"));
+        }
+        return Ok(());
+    }
+    match found? {
         Relation::Table(old) => {
             let allowed = authorize(&ctx.identity, Action::ChangeTable(&old))?;
             let mut table = (*old).clone();

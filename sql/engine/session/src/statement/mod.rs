@@ -35,6 +35,7 @@ mod schema;
 mod sequence;
 pub mod server;
 pub(crate) mod set;
+pub(crate) mod statistics;
 pub mod stored_sql;
 pub mod table;
 mod tenant;

@@ -339,7 +339,7 @@ pub(super) fn create(p: &mut Parser) -> Result<Body, ParserError> {
 
 /// A statement for a kind of object that PostgreSQL has and we have not; anything else is a syntax error.
 fn other(p: &mut Parser, verb: &str) -> Result<Body, ParserError> {
-    const KINDS: [&str; 27] = [
+    const KINDS: [&str; 26] = [
         "ACCESS",
         "AGGREGATE",
         "CAST",
@@ -357,7 +357,6 @@ fn other(p: &mut Parser, verb: &str) -> Result<Body, ParserError> {
         "ROUTINE",
         "RULE",
         "SERVER",
-        "STATISTICS",
         "SUBSCRIPTION",
         "SYSTEM",
         "TABLESPACE",

@@ -18,6 +18,7 @@ pub mod quota;
 pub mod recovery;
 pub mod routine;
 pub mod source;
+pub mod statistics;
 pub mod system;
 
 use std::any::Any;
@@ -102,6 +103,7 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     quota::parse_statement,
     recovery::parse_statement,
     source::parse_statement,
+    statistics::parse_statement,
     system::parse_statement,
 ];
 
