@@ -55,7 +55,8 @@ class Version18(ServerTest):
 
     def setUp(self):
         super().setUp()
-        self.db.run(f'CREATE ROLE postgres; ALTER TENANT "{self.tenant}" SET enforce_foreign_keys = on')
+        self.db.run("CREATE ROLE postgres")
+        self.db.run(f'ALTER TENANT "{self.tenant}" SET enforce_foreign_keys = on')
 
     def run_program(self, port, user, program, *arguments, script=None):
         address = {"PGHOST": "127.0.0.1", "PGPORT": str(port), "PGUSER": user}
