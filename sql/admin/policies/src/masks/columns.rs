@@ -150,6 +150,8 @@ impl Alteration<'_> {
                     return Err(invalid(key, text));
                 }
             }
+            // PostgreSQL 15.20 sets it on each column, and pg_dump 18.6 writes it.
+            "pg_attver" => {}
             _ => return Err(unknown(key, &ATTRIBUTES)),
         }
         Ok(())
