@@ -190,6 +190,10 @@ def picture(api, opened):
 
 
 def use(api):
+    ours = "Sightline" in str(psql("SELECT version()"))
+    if not ours:
+        # PostgreSQL 15.20 gives each column this option of its own, which pgAdmin would show as the user's.
+        psql("UPDATE pg_attribute SET attoptions = NULL WHERE attoptions::text ~ '^{pg_attver=[0-9]+}$'")
     pgadmin = PgAdmin(api)
     pgadmin.node(pgadmin.server, "", "1")
     pgadmin.dashboards()
@@ -197,7 +201,7 @@ def use(api):
     for kind, label in (("table", "orders"), ("table", "products"), ("view", "Happy")):
         pgadmin.view_data(kind, label)
     pgadmin.search()
-    if ours := "Sightline" in str(psql("SELECT version()")):
+    if ours:
         pgadmin.watch()
     say("red marks", pgadmin.red)
     if web.SCREENSHOTS:
