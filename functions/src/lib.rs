@@ -14,6 +14,7 @@ pub mod error;
 mod explicit;
 pub mod input;
 pub mod json;
+mod last_parsed;
 pub mod math;
 pub mod numeric;
 pub mod postgres;
@@ -22,6 +23,7 @@ pub mod scalars;
 pub mod set;
 pub mod simd;
 pub mod text;
+mod text_output;
 pub mod time;
 mod udf;
 

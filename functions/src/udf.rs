@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use arrow::array::{
-    Array, ArrayRef, AsArray, BinaryArray, BinaryBuilder, NullBufferBuilder, PrimitiveArray, StringViewArray,
-    StringViewBuilder,
+    Array, ArrayRef, AsArray, BinaryArray, BinaryBuilder, BooleanArray, NullBufferBuilder, PrimitiveArray,
+    StringViewArray,
 };
 use arrow::buffer::NullBuffer;
 use arrow::datatypes::{ArrowPrimitiveType, DataType, Field, FieldRef, IntervalUnit, TimeUnit};
@@ -277,29 +277,15 @@ impl Call {
         self.nulls.as_ref().is_some_and(|nulls| nulls.is_null(row))
     }
 
+    /// One boolean a row; NULL where an argument is.
+    pub(crate) fn map_bool(&self, f: impl Fn(usize) -> Result<bool>) -> Result<ArrayRef> {
+        let values = (0..self.rows).map(|row| Ok(!self.has_null(row) && f(row)?)).collect::<Result<Vec<_>>>()?;
+        Ok(Arc::new(BooleanArray::new(values.into(), self.nulls.clone())))
+    }
+
     /// The session's time zone.
     pub(crate) fn zone(&self) -> Zone {
         session_zone(&self.config)
-    }
-
-    /// One string a row; NULL where an argument is.
-    ///
-    /// # Errors
-    /// 53200 if the batch grows beyond what there is memory for.
-    pub(crate) fn map_text(&self, mut f: impl FnMut(usize) -> Result<Option<String>>) -> Result<ArrayRef> {
-        let mut builder = StringViewBuilder::with_capacity(self.rows);
-        let mut bytes = 0;
-        for row in 0..self.rows {
-            match if self.has_null(row) { None } else { f(row)? } {
-                Some(text) => {
-                    bytes += text.len();
-                    check_batch(bytes)?;
-                    builder.append_value(text);
-                }
-                None => builder.append_null(),
-            }
-        }
-        Ok(Arc::new(builder.finish()))
     }
 
     /// One binary string a row; NULL where an argument is.
@@ -370,18 +356,23 @@ pub(crate) fn check_text(bytes: usize) -> Result<()> {
 ///
 /// # Errors
 /// 53200 beyond what there is memory for: see [`share_memory`].
+#[inline]
 pub fn check_batch(bytes: usize) -> Result<()> {
     let most = BATCH_BYTES_MAX.load(Ordering::Relaxed);
-    if bytes > most {
-        let detail = format!(
-            "A function was to make {} MB for a batch of rows; it may make {} MB, an eighth of memory_limit.",
-            bytes >> 20,
-            most >> 20
-        );
-        let hint = "Make smaller values, or raise memory_limit.";
-        return Err(FunctionError::new("53200", "out of memory").detail(detail).hint(hint).into());
-    }
-    Ok(())
+    if bytes > most { Err(describe_excess(bytes, most)) } else { Ok(()) }
+}
+
+#[cold]
+fn describe_excess(bytes: usize, most: usize) -> DataFusionError {
+    let detail = format!(
+        "A function was to make {} MB for a batch of rows; it may make {} MB, an eighth of memory_limit.",
+        bytes >> 20,
+        most >> 20
+    );
+    FunctionError::new("53200", "out of memory")
+        .detail(detail)
+        .hint("Make smaller values, or raise memory_limit.")
+        .into()
 }
 
 /// One form of a function.

@@ -71,6 +71,18 @@ fn add_short(a: &Decimal, b: &Decimal) -> Option<Decimal> {
     Some(Decimal::new(aligned.checked_add(fine.small()?)?, fine.scale)).filter(|sum| sum.scale() <= SCALE_MAX)
 }
 
+#[inline]
+fn subtract_short(a: &Decimal, b: &Decimal) -> Option<Decimal> {
+    add_short(a, &Decimal::new(b.small()?.checked_neg()?, b.scale))
+}
+
+/// The product, if it fits 128 bits.
+#[inline]
+fn multiply_short(a: &Decimal, b: &Decimal) -> Option<Decimal> {
+    let scale = Some(a.scale() + b.scale()).filter(|scale| *scale <= SCALE_MAX)?;
+    Some(Decimal::new(a.small()?.checked_mul(b.small()?)?, scale as u16))
+}
+
 /// The scale of a quotient: at least 16 significant digits, and no fewer than either operand shows.
 pub(crate) fn quotient_scale(a: &Decimal, b: &Decimal) -> i32 {
     choose_scale(a, b, a.first_group(), b.first_group())
@@ -115,12 +127,31 @@ impl Numeric {
         }
     }
 
+    /// `a += b`, which need not move the sum.
+    ///
+    /// # Errors
+    /// 22003.
+    #[inline]
+    pub fn accumulate(&mut self, other: &Numeric) -> Result<()> {
+        if let (Finite(Decimal { int: Int::Small(sum), scale }), Finite(b)) = (&mut *self, other)
+            && *scale == b.scale
+            && let Some(total) = b.small().and_then(|int| sum.checked_add(int))
+        {
+            *sum = total;
+        } else {
+            *self = self.add(other)?;
+        }
+        Ok(())
+    }
+
     /// `a - b`.
     ///
     /// # Errors
     /// 22003.
+    #[inline]
     pub fn subtract(&self, other: &Numeric) -> Result<Numeric> {
         match (self, other) {
+            (Finite(a), Finite(b)) if let Some(difference) = subtract_short(a, b) => Ok(Finite(difference)),
             (Finite(a), Finite(b)) => {
                 let (a, b, scale) = a.aligned(b);
                 Numeric::finite(a.minus(&b), scale)
@@ -133,8 +164,10 @@ impl Numeric {
     ///
     /// # Errors
     /// 22003.
+    #[inline]
     pub fn multiply(&self, other: &Numeric) -> Result<Numeric> {
         match (self, other) {
+            (Finite(a), Finite(b)) if let Some(product) = multiply_short(a, b) => Ok(Finite(product)),
             (Finite(a), Finite(b)) => Numeric::finite(a.int.times(&b.int), a.scale() + b.scale()),
             (NaN, _) | (_, NaN) => Ok(NaN),
             _ => Ok(match self.signum() * other.signum() {

@@ -32,7 +32,8 @@ impl Numeric {
             && v.unsigned_abs() < EXACT_DOUBLE
             && d.scale() <= EXACT_POWER
         {
-            return Some(v as f64 / 10_f64.powi(d.scale()));
+            // A conversion from 128 bits is a function call.
+            return Some(v as i64 as f64 / 10_f64.powi(d.scale()));
         }
         if let Some(v) = d.small().and_then(|int| round_to_double(int, d.scale)) {
             return Some(v);

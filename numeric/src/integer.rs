@@ -137,9 +137,10 @@ impl Int {
         match self {
             Int::Small(v) => match small_power(n) {
                 Some(p) => {
-                    let rest = v % p;
+                    let cut = v / p;
+                    let rest = v - cut * p;
                     let half = rest.unsigned_abs() >= p.unsigned_abs().div_ceil(2);
-                    (Int::Small(v / p), half, rest != 0)
+                    (Int::Small(cut), half, rest != 0)
                 }
                 None => (Int::ZERO, false, *v != 0),
             },

@@ -1,16 +1,20 @@
 //! What is inside a value: `->`, `->>`, `#>`, `#>>`, `?` and the functions that they stand for, lengths and types
 //! (<https://www.postgresql.org/docs/15/functions-json.html#FUNCTIONS-JSON-PROCESSING>).
 
+use std::cmp::Ordering;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, GenericListArray, StringViewArray};
+use arrow::array::{Array, ArrayRef, AsArray, GenericListArray, StringViewArray};
 use arrow::datatypes::Int32Type;
 use datafusion_common::Result;
 use sightline_types::json::lexer;
 use sightline_types::json::value::Value;
 
+use super::contains::{Pattern, has_key, test_all, test_any};
 use super::scan::{self, Kind};
+use super::walk::{self, Keys};
 use crate::error::refuse;
+use crate::last_parsed::LastParsed;
 use crate::udf::Call;
 
 /// The texts of a row of `text[]`.
@@ -33,174 +37,168 @@ impl<'a> Texts<'a> {
     }
 }
 
-/// One text a row of a JSON text; NULL where an argument is.
-fn map<'a>(call: &'a Call, f: impl Fn(usize, &'a str) -> lexer::Result<Option<String>>) -> Result<ArrayRef> {
+/// A part of a row's JSON text, as it is written.
+type Found<'a> = lexer::Result<Option<&'a str>>;
+
+fn map_json<'a>(call: &'a Call, find: impl Fn(usize, &'a str) -> Found<'a>) -> Result<ArrayRef> {
     let texts = call.text(0);
-    call.map_text(|row| Ok(f(row, texts.value(row)).map_err(|e| *e)?))
+    call.map_str(|row| Ok(find(row, texts.value(row)).map_err(|e| *e)?))
 }
 
-fn trimmed(text: &str) -> String {
-    text.trim_matches([' ', '\t', '\n', '\r']).to_string()
-}
-
-pub(super) fn field(call: &Call) -> Result<ArrayRef> {
-    let keys = call.text(1);
-    map(call, |row, text| Ok(scan::member(text, keys.value(row))?.map(trimmed)))
-}
-
-pub(super) fn field_text(call: &Call) -> Result<ArrayRef> {
-    let keys = call.text(1);
-    map(call, |row, text| match scan::member(text, keys.value(row))? {
-        Some(value) => Ok(scan::bare(value)?.map(|t| t.into_owned())),
-        None => Ok(None),
+/// As [`map_json`], with strings out of their quotes.
+fn map_bare<'a>(call: &'a Call, find: impl Fn(usize, &'a str) -> Found<'a>) -> Result<ArrayRef> {
+    let texts = call.text(0);
+    call.map_str(|row| {
+        Ok(find(row, texts.value(row)).and_then(|found| found.map_or(Ok(None), scan::bare)).map_err(|e| *e)?)
     })
 }
 
-pub(super) fn element(call: &Call) -> Result<ArrayRef> {
-    let places = call.primitive::<Int32Type>(1);
-    map(call, |row, text| Ok(scan::item(text, places.value(row).into())?.map(trimmed)))
+fn by_key<'a>(call: &'a Call, keys: Keys) -> impl Fn(usize, &'a str) -> Found<'a> {
+    let names = call.text(1);
+    move |row, text| walk::find_member(text, names.value(row), keys)
 }
 
-pub(super) fn element_text(call: &Call) -> Result<ArrayRef> {
-    let places = call.primitive::<Int32Type>(1);
-    map(call, |row, text| match scan::item(text, places.value(row).into())? {
-        Some(value) => Ok(scan::bare(value)?.map(|t| t.into_owned())),
-        None => Ok(None),
-    })
+fn by_position<'a>(call: &'a Call) -> impl Fn(usize, &'a str) -> Found<'a> {
+    let positions = call.primitive::<Int32Type>(1);
+    move |row, text| Ok(walk::find_item(text, positions.value(row).into()))
 }
 
-/// The item of a `jsonb`, whose scalars stand for arrays of one.
-fn item_b(text: &str, place: i32) -> lexer::Result<Option<&str>> {
-    match scan::kind(text)? {
-        Kind::Object => Ok(None),
-        Kind::List => scan::item(text, place.into()),
-        _ => Ok(matches!(place, 0 | -1).then_some(text)),
+/// The scalars of `jsonb` stand for arrays of one item.
+fn by_jsonb_position<'a>(call: &'a Call) -> impl Fn(usize, &'a str) -> Found<'a> {
+    let positions = call.primitive::<Int32Type>(1);
+    move |row, text| {
+        let (text, position) = (text.trim_ascii(), positions.value(row));
+        Ok(match text.starts_with(['{', '[']) {
+            true => walk::find_item(text, position.into()),
+            false => matches!(position, 0 | -1).then_some(text),
+        })
     }
 }
 
+/// By a path that is given as an array.
+fn by_path<'a>(call: &'a Call, keys: Keys) -> impl Fn(usize, &'a str) -> Found<'a> {
+    let steps = Texts::of(call, 1);
+    move |row, text| walk::follow_path(text, steps.row(row), keys)
+}
+
+/// By a path that is given as single arguments.
+fn by_steps<'a>(call: &'a Call, keys: Keys) -> impl Fn(usize, &'a str) -> Found<'a> {
+    let steps = (1..call.args.len()).map(|n| call.text(n)).collect::<Vec<_>>();
+    move |row, text| walk::follow_path(text, steps.iter().map(|step| Some(step.value(row))), keys)
+}
+
+pub(super) fn field(call: &Call, keys: Keys) -> Result<ArrayRef> {
+    map_json(call, by_key(call, keys))
+}
+
+pub(super) fn field_text(call: &Call, keys: Keys) -> Result<ArrayRef> {
+    map_bare(call, by_key(call, keys))
+}
+
+pub(super) fn element(call: &Call) -> Result<ArrayRef> {
+    map_json(call, by_position(call))
+}
+
+pub(super) fn element_text(call: &Call) -> Result<ArrayRef> {
+    map_bare(call, by_position(call))
+}
+
 pub(super) fn element_b(call: &Call) -> Result<ArrayRef> {
-    let places = call.primitive::<Int32Type>(1);
-    map(call, |row, text| Ok(item_b(text, places.value(row))?.map(trimmed)))
+    map_json(call, by_jsonb_position(call))
 }
 
 pub(super) fn element_b_text(call: &Call) -> Result<ArrayRef> {
-    let places = call.primitive::<Int32Type>(1);
-    map(call, |row, text| match item_b(text, places.value(row))? {
-        Some(value) => Ok(scan::bare(value)?.map(|t| t.into_owned())),
-        None => Ok(None),
-    })
+    map_bare(call, by_jsonb_position(call))
 }
 
-/// A path given as an array.
-pub(super) fn path(call: &Call) -> Result<ArrayRef> {
-    let steps = Texts::of(call, 1);
-    map(call, |row, text| Ok(scan::at_path(text, steps.row(row))?.map(trimmed)))
+pub(super) fn path(call: &Call, keys: Keys) -> Result<ArrayRef> {
+    map_json(call, by_path(call, keys))
 }
 
-pub(super) fn path_text(call: &Call) -> Result<ArrayRef> {
-    let steps = Texts::of(call, 1);
-    map(call, |row, text| match scan::at_path(text, steps.row(row))? {
-        Some(value) => Ok(scan::bare(value)?.map(|t| t.into_owned())),
-        None => Ok(None),
-    })
+pub(super) fn path_text(call: &Call, keys: Keys) -> Result<ArrayRef> {
+    map_bare(call, by_path(call, keys))
 }
 
-/// A path given as single arguments.
-pub(super) fn extract(call: &Call) -> Result<ArrayRef> {
-    let steps = (1..call.args.len()).map(|n| call.text(n)).collect::<Vec<_>>();
-    map(call, |row, text| {
-        let path = steps.iter().map(|s| Some(s.value(row)));
-        Ok(scan::at_path(text, path)?.map(trimmed))
-    })
+pub(super) fn extract(call: &Call, keys: Keys) -> Result<ArrayRef> {
+    map_json(call, by_steps(call, keys))
 }
 
-pub(super) fn extract_text(call: &Call) -> Result<ArrayRef> {
-    let steps = (1..call.args.len()).map(|n| call.text(n)).collect::<Vec<_>>();
-    map(call, |row, text| match scan::at_path(text, steps.iter().map(|s| Some(s.value(row))))? {
-        Some(value) => Ok(scan::bare(value)?.map(|t| t.into_owned())),
-        None => Ok(None),
-    })
+pub(super) fn extract_text(call: &Call, keys: Keys) -> Result<ArrayRef> {
+    map_bare(call, by_steps(call, keys))
 }
 
 pub(super) fn array_length(call: &Call) -> Result<ArrayRef> {
     let texts = call.text(0);
-    let lengths = call.map::<Int32Type>(|row| {
-        let text = texts.value(row);
-        let items = match scan::Items::of(text).map_err(|e| *e)? {
-            Some(items) => Some(items),
-            None if scan::kind(text).map_err(|e| *e)? == Kind::Object => {
-                return refuse("22023", "cannot get array length of a non-array");
-            }
-            None => None,
-        };
-        let Some(mut items) = items else { return refuse("22023", "cannot get array length of a scalar") };
-        let mut length = 0;
-        while items.next().map_err(|e| *e)?.is_some() {
-            length += 1;
+    let lengths = call.map::<Int32Type>(|row| match walk::list_items(texts.value(row)) {
+        Some(items) => Ok(Some(items.count() as i32)),
+        None if scan::kind(texts.value(row)).map_err(|e| *e)? == Kind::Object => {
+            refuse("22023", "cannot get array length of a non-array")
         }
-        Ok(Some(length))
+        None => refuse("22023", "cannot get array length of a scalar"),
     })?;
     Ok(Arc::new(lengths))
 }
 
 pub(super) fn type_of(call: &Call) -> Result<ArrayRef> {
-    map(call, |_, text| Ok(Some(scan::kind(text)?.name().to_string())))
+    map_json(call, |_, text| Ok(Some(scan::kind(text)?.name())))
 }
 
-/// One answer a row of two `jsonb` values.
-fn truth(call: &Call, f: impl Fn(&Value, &Value) -> bool) -> Result<ArrayRef> {
-    let (left, right) = (call.text(0), call.text(1));
-    let one = |row| {
-        if call.has_null(row) {
-            return Ok(None);
-        }
-        let left = Value::parse(left.value(row)).map_err(|e| *e)?;
-        let right = Value::parse(right.value(row)).map_err(|e| *e)?;
-        Ok(Some(f(&left, &right)))
-    };
-    Ok(Arc::new((0..call.rows).map(one).collect::<Result<BooleanArray>>()?))
+/// Whether the argument `outer` contains the argument `inner`.
+fn test_containment(call: &Call, outer: usize, inner: usize) -> Result<ArrayRef> {
+    let (documents, texts) = (call.text(outer), call.text(inner));
+    let patterns = LastParsed::new(|text| Ok(Pattern::parse(text).map_err(|e| *e)?));
+    call.map_bool(|row| Ok(patterns.get(texts.value(row))?.is_in(documents.value(row)).map_err(|e| *e)?))
 }
 
 pub(super) fn contains(call: &Call) -> Result<ArrayRef> {
-    truth(call, Value::contains)
+    test_containment(call, 0, 1)
 }
 
 pub(super) fn contained(call: &Call) -> Result<ArrayRef> {
-    truth(call, |a, b| b.contains(a))
+    test_containment(call, 1, 0)
+}
+
+/// The order of the two `jsonb` values of a row.
+fn compare_rows(call: &Call) -> impl Fn(usize) -> Result<Ordering> {
+    let [left, right] = [0, 1].map(|n| {
+        let (texts, values) = (call.text(n), LastParsed::new(|text| Ok(Value::parse(text).map_err(|e| *e)?)));
+        move |row: usize| values.get(texts.value(row))
+    });
+    move |row| Ok(left(row)?.compare(right(row)?.as_ref()))
+}
+
+fn test_order(call: &Call, test: fn(Ordering) -> bool) -> Result<ArrayRef> {
+    let compare = compare_rows(call);
+    call.map_bool(|row| compare(row).map(test))
 }
 
 pub(super) fn eq(call: &Call) -> Result<ArrayRef> {
-    truth(call, |a, b| a.compare(b).is_eq())
+    test_order(call, Ordering::is_eq)
 }
 
 pub(super) fn ne(call: &Call) -> Result<ArrayRef> {
-    truth(call, |a, b| a.compare(b).is_ne())
+    test_order(call, Ordering::is_ne)
 }
 
 pub(super) fn lt(call: &Call) -> Result<ArrayRef> {
-    truth(call, |a, b| a.compare(b).is_lt())
+    test_order(call, Ordering::is_lt)
 }
 
 pub(super) fn le(call: &Call) -> Result<ArrayRef> {
-    truth(call, |a, b| a.compare(b).is_le())
+    test_order(call, Ordering::is_le)
 }
 
 pub(super) fn gt(call: &Call) -> Result<ArrayRef> {
-    truth(call, |a, b| a.compare(b).is_gt())
+    test_order(call, Ordering::is_gt)
 }
 
 pub(super) fn ge(call: &Call) -> Result<ArrayRef> {
-    truth(call, |a, b| a.compare(b).is_ge())
+    test_order(call, Ordering::is_ge)
 }
 
 pub(super) fn cmp(call: &Call) -> Result<ArrayRef> {
-    let (left, right) = (call.text(0), call.text(1));
-    let orders = call.map::<Int32Type>(|row| {
-        let left = Value::parse(left.value(row)).map_err(|e| *e)?;
-        let right = Value::parse(right.value(row)).map_err(|e| *e)?;
-        Ok(Some(left.compare(&right) as i32))
-    })?;
-    Ok(Arc::new(orders))
+    let compare = compare_rows(call);
+    Ok(Arc::new(call.map::<Int32Type>(|row| Ok(Some(compare(row)? as i32)))?))
 }
 
 /// Text that sorts as the values do: bytes in hexadecimal, since windows know no order of bytes.
@@ -214,30 +212,22 @@ pub(super) fn sort_key(call: &Call) -> Result<ArrayRef> {
     })
 }
 
-/// Whether a value has keys that `wanted` asks for.
-fn exists(call: &Call, wanted: impl Fn(usize, &Value) -> bool) -> Result<ArrayRef> {
+fn test_keys(call: &Call, test: impl Fn(usize, &str) -> lexer::Result<bool>) -> Result<ArrayRef> {
     let texts = call.text(0);
-    let one = |row| {
-        if call.has_null(row) {
-            return Ok(None);
-        }
-        let value = Value::parse(texts.value(row)).map_err(|e| *e)?;
-        Ok(Some(wanted(row, &value)))
-    };
-    Ok(Arc::new((0..call.rows).map(one).collect::<Result<BooleanArray>>()?))
+    call.map_bool(|row| Ok(test(row, texts.value(row)).map_err(|e| *e)?))
 }
 
 pub(super) fn exists_one(call: &Call) -> Result<ArrayRef> {
     let keys = call.text(1);
-    exists(call, |row, value| value.has(keys.value(row)))
+    test_keys(call, |row, text| has_key(text, keys.value(row)))
 }
 
 pub(super) fn exists_any(call: &Call) -> Result<ArrayRef> {
     let keys = Texts::of(call, 1);
-    exists(call, |row, value| keys.row(row).flatten().any(|k| value.has(k)))
+    test_keys(call, |row, text| test_any(keys.row(row).flatten(), |key| has_key(text, key)))
 }
 
 pub(super) fn exists_all(call: &Call) -> Result<ArrayRef> {
     let keys = Texts::of(call, 1);
-    exists(call, |row, value| keys.row(row).flatten().all(|k| value.has(k)))
+    test_keys(call, |row, text| test_all(keys.row(row).flatten(), |key| has_key(text, key)))
 }

@@ -11,7 +11,7 @@ use sightline_types::function_error::FunctionError;
 use sightline_types::json::value::{Value, key_order};
 
 use super::change::{from_start, parsed, place};
-use super::scan;
+use super::walk;
 use crate::error::refuse;
 use crate::udf::check_batch;
 
@@ -32,7 +32,7 @@ pub fn with_member(old: &ArrayRef, path: &[ArrayRef], new: &ArrayRef) -> Result<
         let (mut part, mut missing) = (&mut whole, false);
         for (level, mut step) in path.iter().map(|steps| steps.value(row)).enumerate() {
             if missing {
-                let place = scan::place(step);
+                let place = walk::parse_position(step);
                 *part = if place.is_some() { Value::List(vec![]) } else { Value::Object(vec![]) };
                 // A new array has no end to count from.
                 step = if place.is_some_and(i64::is_negative) { "0" } else { step };

@@ -11,7 +11,7 @@ use sightline_types::json::lexer::{self, Lexer, Token};
 use sightline_types::json::value::{Value, key_order, normalize, write_text};
 
 use super::access::Texts;
-use super::scan;
+use super::walk;
 use crate::error::refuse;
 use crate::udf::Call;
 
@@ -109,7 +109,7 @@ enum Change<'a> {
 
 /// The place that a step of a path names.
 pub(super) fn place(step: &str, level: usize) -> lexer::Result<i64> {
-    scan::place(step).map_or_else(
+    walk::parse_position(step).map_or_else(
         || fault("22P02", format!("path element at position {} is not an integer: \"{step}\"", level + 1)),
         Ok,
     )

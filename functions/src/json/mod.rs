@@ -6,9 +6,13 @@
 mod access;
 mod assign;
 mod change;
+mod contains;
 pub(crate) mod path;
 mod scan;
 mod sets;
+#[cfg(test)]
+mod tests;
+mod walk;
 
 use std::borrow::Cow;
 
@@ -19,6 +23,7 @@ use sightline_types::json::{lexer, number, value};
 
 pub use self::assign::with_member;
 pub(crate) use self::sets::SETS;
+use self::walk::Keys::{Repeated, Unique};
 use crate::udf::Type::{self, Bool, Int4, Json, Jsonb, Text, TextArray, TextArrays};
 use crate::udf::{Form, Function, Returns};
 
@@ -64,22 +69,22 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     Function::new(
         "json_object_field",
         "The member of this name: ->.",
-        &[Form::new(&[Json, Text], Json, access::field)],
+        &[Form::new(&[Json, Text], Json, |call| access::field(call, Repeated))],
     ),
     Function::new(
         "jsonb_object_field",
         "The member of this name: ->.",
-        &[Form::new(&[Jsonb, Text], Jsonb, access::field)],
+        &[Form::new(&[Jsonb, Text], Jsonb, |call| access::field(call, Unique))],
     ),
     Function::new(
         "json_object_field_text",
         "The member of this name as text: ->>.",
-        &[Form::new(&[Json, Text], Text, access::field_text)],
+        &[Form::new(&[Json, Text], Text, |call| access::field_text(call, Repeated))],
     ),
     Function::new(
         "jsonb_object_field_text",
         "The member of this name as text: ->>.",
-        &[Form::new(&[Jsonb, Text], Text, access::field_text)],
+        &[Form::new(&[Jsonb, Text], Text, |call| access::field_text(call, Unique))],
     ),
     Function::new(
         "json_array_element",
@@ -104,24 +109,33 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     Function::new(
         "json_extract_path",
         "The value at the end of a path: #>.",
-        &[Form::new(&[Json, TextArray], Json, access::path), variadic(&[Json, Text], Json, access::extract)],
+        &[
+            Form::new(&[Json, TextArray], Json, |call| access::path(call, Repeated)),
+            variadic(&[Json, Text], Json, |call| access::extract(call, Repeated)),
+        ],
     ),
     Function::new(
         "jsonb_extract_path",
         "The value at the end of a path: #>.",
-        &[Form::new(&[Jsonb, TextArray], Jsonb, access::path), variadic(&[Jsonb, Text], Jsonb, access::extract)],
+        &[
+            Form::new(&[Jsonb, TextArray], Jsonb, |call| access::path(call, Unique)),
+            variadic(&[Jsonb, Text], Jsonb, |call| access::extract(call, Unique)),
+        ],
     ),
     Function::new(
         "json_extract_path_text",
         "The value at the end of a path as text: #>>.",
-        &[Form::new(&[Json, TextArray], Text, access::path_text), variadic(&[Json, Text], Text, access::extract_text)],
+        &[
+            Form::new(&[Json, TextArray], Text, |call| access::path_text(call, Repeated)),
+            variadic(&[Json, Text], Text, |call| access::extract_text(call, Repeated)),
+        ],
     ),
     Function::new(
         "jsonb_extract_path_text",
         "The value at the end of a path as text: #>>.",
         &[
-            Form::new(&[Jsonb, TextArray], Text, access::path_text),
-            variadic(&[Jsonb, Text], Text, access::extract_text),
+            Form::new(&[Jsonb, TextArray], Text, |call| access::path_text(call, Unique)),
+            variadic(&[Jsonb, Text], Text, |call| access::extract_text(call, Unique)),
         ],
     ),
     Function::new(

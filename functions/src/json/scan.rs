@@ -1,4 +1,4 @@
-//! Members and items of a JSON text, as slices of it: nothing is copied that is not asked for.
+//! Members and items of a text, as slices of it, with a check that it is JSON. `walk` is faster for text that needs none.
 
 use std::borrow::Cow;
 
@@ -132,83 +132,6 @@ impl<'a> Items<'a> {
         let (from, to) = self.lexer.skip_value()?;
         Ok(Some(self.lexer.slice(from, to)))
     }
-}
-
-/// Whether a key in quotes is this one.
-pub(crate) fn is_key(word: &str, key: &str) -> Result<bool> {
-    if word.contains('\\') {
-        return Ok(unescape(word)? == key);
-    }
-    Ok(word.len() == key.len() + 2 && word.get(1..word.len() - 1) == Some(key))
-}
-
-/// The member of this name, the last of several.
-///
-/// # Errors
-/// 22P02.
-pub(crate) fn member<'a>(text: &'a str, key: &str) -> Result<Option<&'a str>> {
-    let Some(mut members) = Members::of(text)? else { return Ok(None) };
-    let mut found = None;
-    while let Some((word, value)) = members.next()? {
-        if is_key(word, key)? {
-            found = Some(value);
-        }
-    }
-    Ok(found)
-}
-
-/// The item at this place, from the end if negative.
-///
-/// # Errors
-/// 22P02.
-pub(crate) fn item(text: &str, place: i64) -> Result<Option<&str>> {
-    let Some(mut items) = Items::of(text)? else { return Ok(None) };
-    if place >= 0 {
-        let mut at = 0;
-        while let Some(value) = items.next()? {
-            if at == place {
-                return Ok(Some(value));
-            }
-            at += 1;
-        }
-        return Ok(None);
-    }
-    let mut all = Vec::new();
-    while let Some(value) = items.next()? {
-        all.push(value);
-    }
-    let from_start = i64::try_from(all.len()).unwrap_or(i64::MAX).saturating_add(place);
-    Ok(usize::try_from(from_start).ok().and_then(|n| all.get(n)).copied())
-}
-
-/// The value at the end of a path of keys and places.
-///
-/// # Errors
-/// 22P02.
-pub(crate) fn at_path<'a, 'p>(text: &'a str, path: impl Iterator<Item = Option<&'p str>>) -> Result<Option<&'a str>> {
-    let mut here = text;
-    for step in path {
-        let Some(step) = step else { return Ok(None) };
-        let next = match kind(here)? {
-            Kind::Object => member(here, step)?,
-            Kind::List => match place(step) {
-                Some(place) => item(here, place)?,
-                None => None,
-            },
-            _ => None,
-        };
-        match next {
-            Some(next) => here = next,
-            None => return Ok(None),
-        }
-    }
-    Ok(Some(here.trim_matches([' ', '\t', '\n', '\r'])))
-}
-
-/// A place in a list as C's `strtoint` reads it.
-pub(crate) fn place(step: &str) -> Option<i64> {
-    let step = step.trim_start_matches([' ', '\t', '\n', '\r', '\u{b}', '\u{c}']);
-    step.parse::<i32>().ok().map(i64::from)
 }
 
 /// What `->>` answers of a value: a string bare, nothing for null.

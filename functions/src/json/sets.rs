@@ -7,7 +7,8 @@ use arrow::array::{Array, StringViewBuilder};
 use datafusion_common::Result;
 use sightline_types::json::lexer;
 
-use super::scan::{self, Items, Kind, Members};
+use super::scan::{self, Kind};
+use super::walk::{list_items, list_members};
 use crate::error::refuse;
 use crate::set::{SetFunction, SetRows};
 use crate::udf::{Call, Type, check_batch};
@@ -85,7 +86,7 @@ fn unboxed<T>(result: lexer::Result<T>) -> Result<T> {
 
 fn elements(call: &Call, bare: bool, jsonb: bool) -> Result<SetRows> {
     rows(call, 1, |row, text, out| {
-        let Some(mut items) = unboxed(Items::of(text))? else {
+        let Some(items) = list_items(text) else {
             let object = unboxed(scan::kind(text))? == Kind::Object;
             let name = if bare { "json_array_elements_text" } else { "json_array_elements" };
             return match (jsonb, object) {
@@ -95,7 +96,7 @@ fn elements(call: &Call, bare: bool, jsonb: bool) -> Result<SetRows> {
                 (false, false) => refuse("22023", format!("cannot call {name} on a scalar")),
             };
         };
-        while let Some(item) = unboxed(items.next())? {
+        for item in items {
             if bare {
                 out.push(row, &[unboxed(scan::bare(item))?.as_deref()])?;
             } else {
@@ -108,7 +109,7 @@ fn elements(call: &Call, bare: bool, jsonb: bool) -> Result<SetRows> {
 
 fn each(call: &Call, bare: bool, jsonb: bool, name: &str) -> Result<SetRows> {
     rows(call, 2, |row, text, out| {
-        let Some(mut members) = unboxed(Members::of(text))? else {
+        let Some(members) = list_members(text) else {
             let list = unboxed(scan::kind(text))? == Kind::List;
             return match (jsonb, list) {
                 (true, _) => refuse("22023", format!("cannot call {name} on a non-object")),
@@ -116,7 +117,7 @@ fn each(call: &Call, bare: bool, jsonb: bool, name: &str) -> Result<SetRows> {
                 (false, false) => refuse("22023", "cannot deconstruct a scalar"),
             };
         };
-        while let Some((key, value)) = unboxed(members.next())? {
+        for (key, value) in members {
             let key = unboxed(lexer::unescape(key))?;
             if bare {
                 out.push(row, &[Some(&key), unboxed(scan::bare(value))?.as_deref()])?;
@@ -130,11 +131,11 @@ fn each(call: &Call, bare: bool, jsonb: bool, name: &str) -> Result<SetRows> {
 
 fn keys(call: &Call, ty: &str) -> Result<SetRows> {
     rows(call, 1, |row, text, out| {
-        let Some(mut members) = unboxed(Members::of(text))? else {
+        let Some(members) = list_members(text) else {
             let what = if unboxed(scan::kind(text))? == Kind::List { "an array" } else { "a scalar" };
             return refuse("22023", format!("cannot call {ty}_object_keys on {what}"));
         };
-        while let Some((key, _)) = unboxed(members.next())? {
+        for (key, _) in members {
             out.push(row, &[Some(&unboxed(lexer::unescape(key))?)])?;
         }
         Ok(())

@@ -12,6 +12,7 @@ mod short_cast;
 mod sum;
 mod sum_bigint;
 mod sum_decimal;
+mod unpacked;
 
 use std::sync::Arc;
 
@@ -29,7 +30,7 @@ use sightline_numeric::{Decimal, Numeric, bytes};
 pub use self::cast::{cast_array, from_numeric, to_decimal, to_numeric};
 pub(crate) use self::convert::left_open;
 pub use self::convert::{fits_one_decimal, is_ours, targets};
-pub use self::operator::{Operator, operate, spread};
+pub use self::operator::{Operator, operate, operate_as, spread};
 pub(crate) use self::scaled::encode_scaled;
 pub use self::scaled::{Rounding, drop_digits};
 pub use self::series::series;
@@ -37,6 +38,7 @@ pub use self::short_cast::round_doubles;
 pub use self::sum::numeric_sum;
 pub use self::sum_bigint::bigint_sum;
 pub use self::sum_decimal::decimal_sum;
+pub use self::unpacked::{Packing, unpack_scaled};
 use crate::error::refused;
 use crate::udf::Call;
 
@@ -83,7 +85,7 @@ impl Numbers {
     #[inline]
     pub fn value(&self, row: usize) -> Numeric {
         match self {
-            Numbers::Bytes(a) => bytes::decode(a.value(row)),
+            Numbers::Bytes(a) => unpacked::read(a.value(row)),
             Numbers::Decimal128(a, scale) => Numeric::new(a.value(row), *scale),
             Numbers::Decimal256(a, scale) => of_i256(a.value(row), *scale),
             Numbers::Int16(a) => Numeric::new(a.value(row).into(), 0),
@@ -123,7 +125,15 @@ impl NumericBuilder {
 
     #[inline]
     pub fn append(&mut self, value: &Numeric) {
-        bytes::encode(value, &mut self.bytes);
+        self.append_as(Packing::Stored, value);
+    }
+
+    #[inline]
+    fn append_as(&mut self, packing: Packing, value: &Numeric) {
+        match packing {
+            Packing::Stored => bytes::encode(value, &mut self.bytes),
+            Packing::Unpacked => unpacked::write(value, &mut self.bytes),
+        }
         self.offsets.push(self.bytes.len() as i64);
         self.nulls.append_non_null();
     }
@@ -140,12 +150,21 @@ impl NumericBuilder {
 
 /// One numeric a row; NULL where an argument is or the function says so.
 pub(crate) fn map(args: &[ArrayRef], rows: usize, f: impl Fn(usize) -> Result<Option<Numeric>>) -> Result<ArrayRef> {
+    map_as(Packing::Stored, args, rows, f)
+}
+
+pub(crate) fn map_as(
+    packing: Packing,
+    args: &[ArrayRef],
+    rows: usize,
+    f: impl Fn(usize) -> Result<Option<Numeric>>,
+) -> Result<ArrayRef> {
     let mut builder = NumericBuilder::new(rows);
     let nulls = args.iter().fold(None, |nulls, arg| NullBuffer::union(nulls.as_ref(), arg.logical_nulls().as_ref()));
     for row in 0..rows {
         let null = nulls.as_ref().is_some_and(|nulls| nulls.is_null(row));
         match if null { None } else { f(row)? } {
-            Some(value) => builder.append(&value),
+            Some(value) => builder.append_as(packing, &value),
             None => builder.append_null(),
         }
     }

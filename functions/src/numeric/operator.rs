@@ -5,7 +5,7 @@ use arrow::datatypes::Int64Type;
 use datafusion_common::Result;
 use sightline_numeric::Numeric;
 
-use super::{Numbers, map};
+use super::{Numbers, Packing, map, map_as};
 use crate::error::refused;
 
 /// What is done with two numbers, or, for [`Negate`](Operator::Negate), with one.
@@ -40,24 +40,36 @@ impl Operator {
 /// # Errors
 /// 22003, 22012, 2201F.
 pub fn operate(operator: Operator, args: &[ArrayRef]) -> Result<ArrayRef> {
-    let rows = args[0].len();
-    let x = Numbers::new(&args[0])?;
-    if operator == Operator::Negate {
-        return map(args, rows, |row| Ok(Some(x.value(row).negate())));
-    }
-    let y = Numbers::new(&args[1])?;
-    let f = match operator {
-        // A direct call is inlined.
-        Operator::Divide => {
-            return map(args, rows, |row| x.value(row).divide(&y.value(row)).map(Some).map_err(refused));
+    operate_as(Packing::Stored, operator, args)
+}
+
+/// As [`operate`], with results in either form.
+///
+/// # Errors
+/// 22003, 22012, 2201F.
+pub fn operate_as(packing: Packing, operator: Operator, args: &[ArrayRef]) -> Result<ArrayRef> {
+    // Each operation is inlined into a loop of its own.
+    match operator {
+        Operator::Add => combine(packing, args, Numeric::add),
+        Operator::Subtract => combine(packing, args, Numeric::subtract),
+        Operator::Multiply => combine(packing, args, Numeric::multiply),
+        Operator::Divide => combine(packing, args, Numeric::divide),
+        Operator::Modulo => combine(packing, args, Numeric::modulo),
+        Operator::Power => combine(packing, args, Numeric::power),
+        Operator::Negate => {
+            let x = Numbers::new(&args[0])?;
+            map_as(packing, args, args[0].len(), |row| Ok(Some(x.value(row).negate())))
         }
-        Operator::Add => Numeric::add,
-        Operator::Subtract => Numeric::subtract,
-        Operator::Multiply => Numeric::multiply,
-        Operator::Modulo => Numeric::modulo,
-        Operator::Power | Operator::Negate => Numeric::power,
-    };
-    map(args, rows, |row| f(&x.value(row), &y.value(row)).map(Some).map_err(refused))
+    }
+}
+
+fn combine(
+    packing: Packing,
+    args: &[ArrayRef],
+    f: impl Fn(&Numeric, &Numeric) -> sightline_numeric::Result<Numeric>,
+) -> Result<ArrayRef> {
+    let (x, y) = (Numbers::new(&args[0])?, Numbers::new(&args[1])?);
+    map_as(packing, args, args[0].len(), |row| f(&x.value(row), &y.value(row)).map(Some).map_err(refused))
 }
 
 /// The variance, or with `root` the standard deviation, from counts, sums and sums of squares.

@@ -92,7 +92,7 @@ impl Total {
             Numeric::NegativeInfinity => self.negative_infinity += 1,
             Numeric::Finite(_) => {
                 self.finite += 1;
-                self.sum = self.sum.add(value).map_err(refused)?;
+                self.sum.accumulate(value).map_err(refused)?;
             }
         }
         Ok(())
@@ -121,7 +121,7 @@ impl Total {
         self.negative_infinity += count(4);
         if states[0].is_valid(row) {
             let sum = bytes::decode(states[0].as_binary::<i64>().value(row));
-            self.sum = self.sum.add(&sum).map_err(refused)?;
+            self.sum.accumulate(&sum).map_err(refused)?;
         }
         Ok(())
     }
@@ -271,9 +271,9 @@ impl GroupsAccumulator for Sums {
         if *array.data_type() == DataType::Null {
             return Ok(());
         }
-        let numbers = Numbers::new(array)?;
+        let (numbers, nulls) = (Numbers::new(array)?, array.nulls());
         for (row, group) in groups.iter().enumerate() {
-            if array.is_valid(row) && filter.is_none_or(|f| f.is_valid(row) && f.value(row)) {
+            if nulls.is_none_or(|nulls| nulls.is_valid(row)) && filter.is_none_or(|f| f.is_valid(row) && f.value(row)) {
                 self.groups[*group].add(&numbers.value(row))?;
             }
         }

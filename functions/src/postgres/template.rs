@@ -1,5 +1,7 @@
 //! Templates of dates and times: `to_char`, `to_date` and `to_timestamp` read them alike.
 
+use crate::last_parsed::LastParsed;
+
 /// A piece of a template.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Piece {
@@ -34,7 +36,7 @@ pub(super) enum Case {
 }
 
 /// All patterns; a longer one stands before those it starts with.
-const KEYS: [&str; 53] = [
+pub(super) const KEYS: [&str; 53] = [
     "A.D.", "A.M.", "AD", "AM", "B.C.", "BC", "CC", "DAY", "DDD", "DD", "DY", "D", "FF1", "FF2", "FF3", "FF4", "FF5",
     "FF6", "HH24", "HH12", "HH", "IDDD", "ID", "IW", "IYYY", "IYY", "IY", "I", "J", "MI", "MM", "MONTH", "MON", "MS",
     "OF", "P.M.", "PM", "Q", "RM", "SSSSS", "SSSS", "SS", "TZH", "TZM", "TZ", "US", "WW", "W", "Y,YYY", "YYYY", "YYY",
@@ -51,15 +53,24 @@ fn key(text: &str) -> Option<(&'static str, Case)> {
         if head == *key {
             return Some((key, Case::Upper));
         }
-        if head == key.to_lowercase() {
+        if is_lower_case_of(head, key) {
             return Some((key, Case::Lower));
         }
-        let title = || head.is_ascii() && head[..1] == key[..1] && head[1..] == key[1..].to_lowercase();
+        let title = || head.is_ascii() && head[..1] == key[..1] && is_lower_case_of(&head[1..], &key[1..]);
         if TITLED.contains(key) && title() {
             return Some((key, Case::Title));
         }
     }
     None
+}
+
+pub(super) fn is_lower_case_of(text: &str, key: &str) -> bool {
+    text.bytes().eq(key.bytes().map(|byte| byte.to_ascii_lowercase()))
+}
+
+/// Reads the template of a call once, if its rows share it.
+pub(super) fn cache_templates() -> LastParsed<Vec<Piece>> {
+    LastParsed::new(|text| Ok(parse(text)))
 }
 
 /// Reads a template.

@@ -33,10 +33,10 @@ const DATE_YEARS: std::ops::Range<i64> = -4713..5_874_898;
 const TIMESTAMP_YEARS: std::ops::Range<i64> = -4713..294_247;
 
 fn to_date(call: &Call) -> Result<ArrayRef> {
-    let (texts, templates) = (call.text(0), call.text(1));
+    let (texts, formats, templates) = (call.text(0), call.text(1), template::cache_templates());
     Ok(Arc::new(call.map::<Date32Type>(|row| {
         let text = texts.value(row);
-        let read = Parsed::read(text, &template::parse(templates.value(row)))?.resolve(text)?;
+        let read = Parsed::read(text, &templates.get(formats.value(row))?)?.resolve(text)?;
         if !DATE_YEARS.contains(&read.year) {
             return refuse("22008", format!("date out of range: \"{text}\""));
         }
@@ -45,11 +45,11 @@ fn to_date(call: &Call) -> Result<ArrayRef> {
 }
 
 fn to_timestamp(call: &Call) -> Result<ArrayRef> {
-    let (texts, templates) = (call.text(0), call.text(1));
+    let (texts, formats, templates) = (call.text(0), call.text(1), template::cache_templates());
     let zone = call.zone();
     let times = call.map::<TimestampMicrosecondType>(|row| {
         let text = texts.value(row);
-        let read = Parsed::read(text, &template::parse(templates.value(row)))?.resolve(text)?;
+        let read = Parsed::read(text, &templates.get(formats.value(row))?)?.resolve(text)?;
         if !TIMESTAMP_YEARS.contains(&read.year) {
             return refuse("22008", "timestamp out of range");
         }

@@ -6,6 +6,7 @@ use arrow::array::{Array, ArrayRef, AsArray, StringViewBuilder};
 use datafusion_common::Result;
 
 use super::format::shown;
+use crate::text_output::TextOutput;
 use crate::udf::{Call, Form, Function, Returns, Type, check_batch};
 
 pub(super) const CONCAT: Function = Function::new(
@@ -76,18 +77,20 @@ fn concat(call: &Call) -> Result<ArrayRef> {
 fn concat_ws(call: &Call) -> Result<ArrayRef> {
     let separators = call.text(0);
     let args = call.args[1..].iter().map(shown).collect::<Vec<_>>();
-    let mut rows = StringViewBuilder::with_capacity(call.rows);
-    let mut bytes = 0;
+    let args = args.iter().map(|arg| arg.as_string_view()).collect::<Vec<_>>();
+    let (mut output, mut buffer) = (TextOutput::new(call.rows), String::new());
     for row in 0..call.rows {
         if separators.is_null(row) {
-            rows.append_null();
+            output.push(None)?;
             continue;
         }
-        let values = args.iter().filter(|a| !a.is_null(row)).map(|a| a.as_string_view().value(row));
-        let values = values.collect::<Vec<_>>();
-        bytes += values.iter().map(|v| v.len() + separators.value(row).len()).sum::<usize>();
-        check_batch(bytes)?;
-        rows.append_value(values.join(separators.value(row)));
+        buffer.clear();
+        for (n, arg) in args.iter().filter(|arg| arg.is_valid(row)).enumerate() {
+            let separator = if n > 0 { separators.value(row) } else { "" };
+            check_batch(buffer.len() + separator.len() + arg.value(row).len())?;
+            buffer.extend([separator, arg.value(row)]);
+        }
+        output.push(Some(&buffer))?;
     }
-    Ok(Arc::new(rows.finish()))
+    Ok(output.finish())
 }

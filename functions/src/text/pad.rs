@@ -40,10 +40,10 @@ pub(super) const LEFT: Function = Function::new(
     "The first characters; without the last ones if negative.",
     &[Form::new(&[Type::Text, Type::Int4], Type::Text, |call| {
         let (texts, counts) = (call.text(0), call.primitive::<Int32Type>(1));
-        call.map_text(|row| {
+        call.map_str(|row| {
             let (text, n) = (texts.value(row), counts.value(row));
             let at = if n < 0 { from_end(text, n) } else { from_start(text, n) };
-            Ok(Some(text[..at].to_string()))
+            Ok(Some(&text[..at]))
         })
     })],
 );
@@ -52,10 +52,10 @@ pub(super) const RIGHT: Function = Function::new(
     "The last characters; without the first ones if negative.",
     &[Form::new(&[Type::Text, Type::Int4], Type::Text, |call| {
         let (texts, counts) = (call.text(0), call.primitive::<Int32Type>(1));
-        call.map_text(|row| {
+        call.map_str(|row| {
             let (text, n) = (texts.value(row), counts.value(row));
             let at = if n < 0 { from_start(text, n) } else { from_end(text, n) };
-            Ok(Some(text[at..].to_string()))
+            Ok(Some(&text[at..]))
         })
     })],
 );
@@ -64,13 +64,19 @@ pub(super) const REVERSE: Function = Function::new(
     "The characters in reverse order.",
     &[Form::new(&[Type::Text], Type::Text, |call| {
         let texts = call.text(0);
-        call.map_text(|row| Ok(Some(texts.value(row).chars().rev().collect())))
+        call.write_text(|row, out| {
+            out.extend(texts.value(row).chars().rev());
+            Ok(())
+        })
     })],
 );
 
 /// The byte behind so many characters, whatever the sign.
 fn from_start(text: &str, n: i32) -> usize {
     let n = usize::try_from(n.unsigned_abs()).unwrap_or(usize::MAX);
+    if text.as_bytes().get(..n).is_some_and(<[u8]>::is_ascii) {
+        return n;
+    }
     text.char_indices().nth(n).map_or(text.len(), |(at, _)| at)
 }
 
@@ -87,15 +93,15 @@ const CHARACTER_BYTES: usize = 4;
 
 fn pad(call: &Call, front: bool) -> Result<ArrayRef> {
     let (texts, lengths) = (call.text(0), call.primitive::<Int32Type>(1));
-    call.map_text(|row| {
+    call.write_text(|row, out| {
         let (text, length) = (texts.value(row), usize::try_from(lengths.value(row)).unwrap_or(0));
         let fill = if call.args.len() > 2 { call.text(2).value(row) } else { " " };
         check_text(length.saturating_mul(CHARACTER_BYTES))?;
-        let have = text.chars().count();
-        if have >= length || fill.is_empty() {
-            return Ok(Some(text.chars().take(length).collect()));
-        }
-        let filling = fill.chars().cycle().take(length - have);
-        Ok(Some(if front { filling.chain(text.chars()).collect() } else { text.chars().chain(filling).collect() }))
+        let missing = length.saturating_sub(text.chars().count());
+        let kept = if missing > 0 { text } else { &text[..from_start(text, lengths.value(row).max(0))] };
+        out.push_str(if front { "" } else { kept });
+        out.extend(fill.chars().cycle().take(missing));
+        out.push_str(if front { kept } else { "" });
+        Ok(())
     })
 }

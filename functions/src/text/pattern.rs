@@ -84,26 +84,34 @@ pub(crate) enum Pattern {
     Backtracking(Box<Program>),
 }
 
-/// Where a match and its groups are, in bytes; the match itself is group 0.
+/// Where a match and its groups are, in bytes.
 #[derive(Clone, Debug)]
 pub(crate) struct Found {
+    range: Range<usize>,
+    /// From group 1 on. Empty if they were not asked for.
     groups: Vec<Option<Range<usize>>>,
 }
 
 impl Found {
-    /// The whole match.
-    pub(crate) fn range(&self) -> Range<usize> {
-        self.groups.first().cloned().flatten().unwrap_or(0..0)
+    /// Of the whole match, followed by its groups.
+    fn from_groups(mut groups: impl Iterator<Item = Option<Range<usize>>>) -> Found {
+        Found { range: groups.next().flatten().unwrap_or(0..0), groups: groups.collect() }
     }
 
-    /// A group's range.
+    /// The whole match.
+    pub(crate) fn range(&self) -> Range<usize> {
+        self.range.clone()
+    }
+
+    /// A group's range; the match itself is group 0.
     pub(crate) fn group(&self, n: usize) -> Option<Range<usize>> {
-        self.groups.get(n).cloned().flatten()
+        if n == 0 { Some(self.range()) } else { self.groups.get(n - 1).cloned().flatten() }
     }
 
     /// The text of the groups, or of the match if there are none.
     pub(crate) fn parts<'a>(&self, text: &'a str) -> impl Iterator<Item = Option<&'a str>> {
-        self.groups.iter().skip(usize::from(self.groups.len() > 1)).map(|g| g.clone().map(|g| &text[g]))
+        let numbers = usize::from(!self.groups.is_empty())..=self.groups.len();
+        numbers.map(move |n| self.group(n).map(|group| &text[group]))
     }
 }
 
@@ -124,18 +132,26 @@ impl Pattern {
     /// # Errors
     /// As [`Pattern::is_match`].
     pub(crate) fn find(&self, text: &str, from: usize) -> Result<Option<Found>, FunctionError> {
-        let groups = match self {
-            Pattern::Plain(regex) => regex
+        self.search(text, from, true)
+    }
+
+    fn search(&self, text: &str, from: usize, needs_groups: bool) -> Result<Option<Found>, FunctionError> {
+        Ok(match self {
+            Pattern::Plain(regex) if needs_groups && regex.captures_len() > 1 => regex
                 .captures_at(text, from)
-                .map(|c| c.iter().map(|group| group.map(|g| g.range())).collect::<Vec<_>>()),
-            Pattern::Backtracking(program) => program.find(text, from).map_err(fault)?,
-        };
-        Ok(groups.map(|groups| Found { groups }))
+                .map(|captures| Found::from_groups(captures.iter().map(|group| group.map(|g| g.range())))),
+            Pattern::Plain(regex) => {
+                regex.find_at(text, from).map(|found| Found { range: found.range(), groups: Vec::new() })
+            }
+            Pattern::Backtracking(program) => {
+                program.find(text, from).map_err(fault)?.map(|groups| Found::from_groups(groups.into_iter()))
+            }
+        })
     }
 
     /// The matches from a byte on. An empty one may follow right behind another, as in PostgreSQL.
     pub(crate) fn matches<'a>(&'a self, text: &'a str, from: usize) -> Matches<'a> {
-        Matches { pattern: self, text, next: Some(from) }
+        Matches { pattern: self, text, next: Some(from), needs_groups: true }
     }
 }
 
@@ -145,13 +161,21 @@ pub(crate) struct Matches<'a> {
     text: &'a str,
     /// Where to look next.
     next: Option<usize>,
+    needs_groups: bool,
+}
+
+impl Matches<'_> {
+    /// Finding the groups takes several times as long as finding the match.
+    pub(crate) fn with_groups(self, needs_groups: bool) -> Self {
+        Matches { needs_groups, ..self }
+    }
 }
 
 impl Iterator for Matches<'_> {
     type Item = Result<Found, FunctionError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let found = match self.pattern.find(self.text, self.next?) {
+        let found = match self.pattern.search(self.text, self.next?, self.needs_groups) {
             Ok(found) => found?,
             Err(e) => {
                 self.next = None;

@@ -3,10 +3,11 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, BooleanArray};
+use arrow::array::ArrayRef;
 use arrow::datatypes::Int32Type;
 use datafusion_common::Result;
 
+use super::substring_search::cache_finders;
 use crate::udf::{Call, Form, Function, Type};
 
 const TEXT: Form = Form::new(&[Type::Text, Type::Text], Type::Int4, in_text);
@@ -23,8 +24,7 @@ pub(super) const STARTS_WITH: Function = Function::new(
     "Whether a text begins with another.",
     &[Form::new(&[Type::Text, Type::Text], Type::Bool, |call| {
         let (texts, starts) = (call.text(0), call.text(1));
-        let one = |row| (!call.has_null(row)).then(|| texts.value(row).starts_with(starts.value(row)));
-        Ok(Arc::new((0..call.rows).map(one).collect::<BooleanArray>()))
+        call.map_bool(|row| Ok(texts.value(row).starts_with(starts.value(row))))
     })],
 );
 
@@ -33,10 +33,10 @@ fn number(place: usize) -> Result<Option<i32>> {
 }
 
 fn in_text(call: &Call) -> Result<ArrayRef> {
-    let (texts, parts) = (call.text(0), call.text(1));
+    let (texts, parts, finders) = (call.text(0), call.text(1), cache_finders());
     let one = |row| {
         let text = texts.value(row);
-        number(text.find(parts.value(row)).map_or(0, |at| text[..at].chars().count() + 1))
+        number(finders.get(parts.value(row))?.find(text.as_bytes()).map_or(0, |at| text[..at].chars().count() + 1))
     };
     Ok(Arc::new(call.map::<Int32Type>(one)?))
 }

@@ -124,7 +124,7 @@ fn count(call: &Call, start: Option<usize>, flag: Option<usize>) -> Result<Array
         let regex = patterns.get(call.text(1).value(row), single(call, flag, row, "regexp_count")?)?;
         let Some(at) = at else { return Ok(Some(0)) };
         let mut found = 0;
-        for one in regex.matches(text, at) {
+        for one in regex.matches(text, at).with_groups(false) {
             one?;
             found += 1;
         }
@@ -135,14 +135,10 @@ fn count(call: &Call, start: Option<usize>, flag: Option<usize>) -> Result<Array
 
 fn like(call: &Call, flag: Option<usize>) -> Result<ArrayRef> {
     let patterns = Patterns::default();
-    let one = |row| {
-        if call.has_null(row) {
-            return Ok(None);
-        }
+    call.map_bool(|row| {
         let regex = patterns.get(call.text(1).value(row), single(call, flag, row, "regexp_like")?)?;
-        Ok(Some(regex.is_match(call.text(0).value(row))?))
-    };
-    Ok(Arc::new((0..call.rows).map(one).collect::<Result<BooleanArray>>()?))
+        Ok(regex.is_match(call.text(0).value(row))?)
+    })
 }
 
 /// Whether each text matches its expression, as the operators `~` and `~*` tell.
@@ -183,7 +179,7 @@ fn group_number(group: i32) -> Result<usize> {
 /// Where a group of the match after `skip` others from a byte on is.
 fn nth(regex: &Pattern, text: &str, at: Option<usize>, skip: usize, group: usize) -> Result<Option<Range<usize>>> {
     let Some(at) = at else { return Ok(None) };
-    let found: Option<Found> = regex.matches(text, at).nth(skip).transpose()?;
+    let found: Option<Found> = regex.matches(text, at).with_groups(group > 0).nth(skip).transpose()?;
     Ok(found.and_then(|f| f.group(group)))
 }
 
@@ -208,13 +204,13 @@ fn instr(call: &Call) -> Result<ArrayRef> {
 
 fn substr(call: &Call) -> Result<ArrayRef> {
     let patterns = Patterns::default();
-    call.map_text(|row| {
+    call.map_str(|row| {
         let text = call.text(0).value(row);
         let at = start_byte(text, int(call, Some(2), row, 1))?;
         let skip = which(int(call, Some(3), row, 1))?;
         let group = group_number(int(call, Some(5), row, 0))?;
         let regex = patterns.get(call.text(1).value(row), single(call, Some(4), row, "regexp_substr")?)?;
-        Ok(nth(&regex, text, at, skip, group)?.map(|m| text[m].to_string()))
+        Ok(nth(&regex, text, at, skip, group)?.map(|found| &text[found]))
     })
 }
 
@@ -284,7 +280,7 @@ fn replace(call: &Call, start: Option<usize>, which: Option<usize>, flag: Option
     }
     // Most calls have one expression and one replacement for all rows.
     let mut last = None::<Replacer>;
-    call.map_text(|row| {
+    call.write_text(|row, out| {
         let flags = flags(call, flag, row);
         // The form with flags fourth: digits there were meant as a start.
         if start.is_none() && flags.starts_with(|c: char| c.is_ascii_digit()) {
@@ -302,16 +298,16 @@ fn replace(call: &Call, start: Option<usize>, which: Option<usize>, flag: Option
             return refuse("22023", format!("invalid value for parameter \"n\": {n}"));
         };
         let (pattern, with) = (call.text(1).value(row), call.text(2).value(row));
-        let replacer = match last.take() {
+        let replacer = match &mut last {
             Some(known) if known.is_of(pattern, flags, with) => known,
-            _ => Replacer::new(&patterns, pattern, flags, with)?,
+            slot => slot.insert(Replacer::new(&patterns, pattern, flags, with)?),
         };
-        let replacer = last.insert(replacer);
-        let Some(at) = at else { return Ok(Some(text.to_string())) };
-        if let (0, 1, Some(short)) = (at, n, &mut replacer.short) {
-            return Ok(Some(short.replaced(text).to_string()));
+        match (at, n, &mut replacer.short) {
+            (None, _, _) => out.push_str(text),
+            (Some(0), 1, Some(short)) => out.push_str(short.replaced(text)),
+            (Some(at), _, _) => write_replaced(out, &replacer.regex, text, at, with, n)?,
         }
-        replaced(&replacer.regex, text, at, with, n).map(Some)
+        Ok(())
     })
 }
 
@@ -380,18 +376,20 @@ impl Short {
     }
 }
 
-/// The text with the n-th match from a byte on replaced, or all if `n` is 0.
-fn replaced(regex: &Pattern, text: &str, from: usize, with: &str, n: usize) -> Result<String> {
-    let mut out = String::with_capacity(text.len());
-    let mut kept = 0;
-    for (seen, found) in (1..).zip(regex.matches(text, from)) {
+/// Appends the text with the n-th match from a byte on replaced, or all if `n` is 0.
+fn write_replaced(out: &mut String, regex: &Pattern, text: &str, from: usize, with: &str, n: usize) -> Result<()> {
+    let (is_plain, mut kept) = (!with.contains('\\'), 0);
+    for (seen, found) in (1..).zip(regex.matches(text, from).with_groups(!is_plain)) {
         let found = found?;
         if n != 0 && seen != n {
             continue;
         }
         let range = found.range();
         out.push_str(&text[kept..range.start]);
-        fill(&mut out, text, with, &found);
+        match is_plain {
+            true => out.push_str(with),
+            false => fill(out, text, with, &found),
+        }
         kept = range.end;
         check_text(out.len())?;
         if n != 0 {
@@ -399,7 +397,7 @@ fn replaced(regex: &Pattern, text: &str, from: usize, with: &str, n: usize) -> R
         }
     }
     out.push_str(&text[kept..]);
-    Ok(out)
+    Ok(())
 }
 
 /// Appends the replacement with its groups put in.
@@ -428,13 +426,15 @@ fn fill(out: &mut String, text: &str, with: &str, found: &Found) {
 
 #[cfg(test)]
 mod tests {
-    use super::replaced;
+    use super::write_replaced;
     use crate::text::pattern::compile;
 
     #[test]
     fn matches_are_replaced_as_postgresql_does() {
         let done = |text: &str, pattern, with, n| {
-            replaced(&compile(pattern, "").expect("a pattern"), text, 0, with, n).expect("a short text")
+            let mut out = String::new();
+            write_replaced(&mut out, &compile(pattern, "").unwrap(), text, 0, with, n).unwrap();
+            out
         };
         assert_eq!(done("hello", "l", "L", 1), "heLlo");
         assert_eq!(done("hello", "l", "L", 0), "heLLo");

@@ -45,7 +45,7 @@ fn split(call: &Call) -> Result<ArrayRef> {
 fn parts<'a>(regex: &Pattern, text: &'a str) -> Result<Vec<&'a str>> {
     let mut parts = Vec::new();
     let mut from = 0;
-    for found in regex.matches(text, 0) {
+    for found in regex.matches(text, 0).with_groups(false) {
         let found = found?.range();
         if found.is_empty() && (found.start == from || found.start == text.len()) {
             continue;

@@ -34,19 +34,20 @@ fn split(call: &Call) -> Result<ArrayRef> {
         }
         let null = (call.args.len() > 2 && !call.args[2].is_null(row)).then(|| call.text(2).value(row));
         let delimiter = (!delimiters.is_null(row)).then(|| delimiters.value(row));
-        for part in parts(texts.value(row), delimiter) {
-            lists.values().append_option((Some(part.as_str()) != null).then_some(part));
-        }
+        for_each_part(texts.value(row), delimiter, |part| {
+            lists.values().append_option((Some(part) != null).then_some(part));
+        });
         lists.append(true);
     }
     Ok(Arc::new(lists.finish()))
 }
 
-fn parts(text: &str, delimiter: Option<&str>) -> Vec<String> {
+fn for_each_part(text: &str, delimiter: Option<&str>, mut add: impl FnMut(&str)) {
     match delimiter {
-        _ if text.is_empty() => vec![],
-        None => text.chars().map(String::from).collect(),
-        Some("") => vec![text.to_string()],
-        Some(delimiter) => text.split(delimiter).map(str::to_string).collect(),
+        _ if text.is_empty() => {}
+        None => text.split_inclusive(|_: char| true).for_each(add),
+        Some("") => add(text),
+        Some(delimiter) if delimiter.len() == 1 => text.split(char::from(delimiter.as_bytes()[0])).for_each(add),
+        Some(delimiter) => text.split(delimiter).for_each(add),
     }
 }

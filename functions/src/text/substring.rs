@@ -40,22 +40,21 @@ const BYTES_FOR: Form = Form::new(&[Type::Bytea, Type::Int4, Type::Int4], Type::
 
 fn by_pattern(call: &Call) -> Result<ArrayRef> {
     let patterns = Patterns::default();
-    call.map_text(|row| {
+    call.map_str(|row| {
         let text = call.text(0).value(row);
         let found = patterns.get(call.text(1).value(row), "")?.find(text, 0)?;
-        let part = found.and_then(|f| f.parts(text).next().flatten());
-        Ok(part.map(str::to_string))
+        Ok(found.and_then(|f| f.parts(text).next().flatten()))
     })
 }
 
 /// The middle of three parts of a pattern, which its escape character and a quote divide.
 fn by_similar(call: &Call) -> Result<ArrayRef> {
     let patterns = Patterns::default();
-    call.map_text(|row| {
+    call.map_str(|row| {
         let text = call.text(0).value(row);
         let regex = similar(call.text(1).value(row), one(call.text(2).value(row))?)?;
         let found = patterns.get(&regex, "")?.find(text, 0)?;
-        Ok(found.and_then(|f| f.parts(text).next().flatten()).map(str::to_string))
+        Ok(found.and_then(|f| f.parts(text).next().flatten()))
     })
 }
 

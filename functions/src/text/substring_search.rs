@@ -5,10 +5,17 @@ use arrow::array::{Array, ByteView, StringViewArray};
 use arrow::buffer::BooleanBuffer;
 use memchr::memmem::Finder;
 
+use crate::last_parsed::LastParsed;
+
 /// A string of up to so many bytes is stored in its view.
 const INLINE_BYTES: usize = 12;
 /// Buffers are searched whole if they are at most so many times as large as the strings.
 const WASTE_FACTOR: usize = 4;
+
+/// Prepares the search for an argument, which most rows share.
+pub(super) fn cache_finders() -> LastParsed<Finder<'static>> {
+    LastParsed::new(|text| Ok(Finder::new(text).into_owned()))
+}
 
 /// A text to search for.
 #[derive(Debug)]

@@ -13,13 +13,14 @@ pub(super) const TRANSLATE: Function = Function::new(
     "Replaces each character of one set by that of another; characters without a counterpart go.",
     &[Form::new(&[Type::Text, Type::Text, Type::Text], Type::Text, |call| {
         let (texts, from, to) = (call.text(0), call.text(1), call.text(2));
-        call.map_text(|row| {
+        call.write_text(|row, out| {
             let (from, to) = (from.value(row), to.value(row));
             let one = |c: char| match from.chars().position(|f| f == c) {
                 Some(at) => to.chars().nth(at),
                 None => Some(c),
             };
-            Ok(Some(texts.value(row).chars().filter_map(one).collect()))
+            out.extend(texts.value(row).chars().filter_map(one));
+            Ok(())
         })
     })],
 );

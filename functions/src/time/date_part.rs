@@ -17,7 +17,7 @@ use super::bulk::Times;
 use super::fast_paths;
 use super::unit::{Unit, unsupported};
 use crate::error::{refuse, refused};
-use crate::numeric::map;
+use crate::numeric::{Packing, map, map_as, unpack_scaled};
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const FUNCTION: Function = Function::new(
@@ -98,6 +98,36 @@ pub fn bucket_epochs(array: &ArrayRef, width: i64, factor: i64) -> Result<ArrayR
     Ok(Arc::new(times.try_unary::<_, Int64Type, DataFusionError>(bucket)?))
 }
 
+/// `extract(epoch FROM …)` of timestamps or intervals, as [unpacked](Packing::Unpacked) numerics.
+///
+/// # Errors
+/// An internal one for other arrays.
+pub fn unpack_epochs(array: &ArrayRef) -> Result<ArrayRef> {
+    if let Some(times) = array.as_primitive_opt::<TimestampMicrosecondType>() {
+        return Ok(unpack_scaled(&times.reinterpret_cast(), 6));
+    }
+    let Some(intervals) = array.as_primitive_opt::<IntervalMonthDayNanoType>() else {
+        return internal_err!("epochs of {}", array.data_type());
+    };
+    let read_epoch = |row| Ok(Some(Numeric::new(count_microseconds(&intervals.value(row)), 6)));
+    map_as(Packing::Unpacked, std::slice::from_ref(array), array.len(), read_epoch)
+}
+
+/// A year has 365.25 days, and a month 30.
+#[inline]
+fn count_microseconds(interval: &IntervalMonthDayNano) -> i128 {
+    let (years, months) = (i64::from(interval.months / 12), i64::from(interval.months % 12));
+    let quarter_days = 1461 * years + 120 * months + 4 * i64::from(interval.days);
+    i128::from(quarter_days) * i128::from(DAY_US / 4) + i128::from(interval.nanoseconds / 1000)
+}
+
+/// The parts are added in PostgreSQL's order, which decides the last digit.
+#[inline]
+pub(super) fn count_seconds(interval: IntervalMonthDayNano) -> f64 {
+    let days = [365.25 * f64::from(interval.months / 12), 30.0 * f64::from(interval.months % 12), interval.days.into()];
+    days.into_iter().fold((interval.nanoseconds / 1000) as f64 / 1e6, |seconds, days| seconds + days * 86_400.0)
+}
+
 pub(super) const EXTRACT_WHOLE: Function = Function::new(
     WHOLE,
     "As extract, of fields that are whole numbers.",
@@ -116,6 +146,8 @@ enum Part {
     Whole(i64),
     /// So many of 10^-scale.
     Decimal(i128, u16),
+    /// The length of an interval.
+    Seconds(IntervalMonthDayNano),
     /// A Julian day and the microseconds of the day after it.
     Julian(i64, i64),
     /// Infinity, or minus infinity.
@@ -129,6 +161,7 @@ impl Part {
         Some(match self {
             Part::Whole(n) => n as f64,
             Part::Decimal(n, scale) => n as f64 / 10_f64.powi(scale.into()),
+            Part::Seconds(interval) => count_seconds(interval),
             Part::Julian(days, us) => days as f64 + us as f64 / DAY_US as f64,
             Part::Infinite(false) => f64::INFINITY,
             Part::Infinite(true) => f64::NEG_INFINITY,
@@ -143,6 +176,7 @@ impl Part {
         Ok(Some(match self {
             Part::Whole(n) => Numeric::new(n.into(), 0),
             Part::Decimal(n, scale) => Numeric::new(n, scale),
+            Part::Seconds(interval) => Numeric::new(count_microseconds(&interval), 6),
             Part::Julian(days, us) => {
                 let fraction = Numeric::new(us.into(), 0).divide(&Numeric::new(DAY_US.into(), 0))?;
                 Numeric::new(days.into(), 0).add(&fraction)?
@@ -367,11 +401,7 @@ fn of_interval(unit: Unit, i: &IntervalMonthDayNano) -> Option<Part> {
     let us = i.nanoseconds / 1000;
     let (year, month) = (i64::from(i.months / 12), i64::from(i.months % 12));
     Some(Part::Whole(match unit {
-        Unit::Epoch => {
-            // A year of 365.25 days, a month of 30; in quarters of days.
-            let quarters = 1461 * i128::from(year) + 120 * i128::from(month) + 4 * i128::from(i.days);
-            return Some(Part::Decimal(quarters * 21_600_000_000 + i128::from(us), 6));
-        }
+        Unit::Epoch => return Some(Part::Seconds(*i)),
         Unit::Millennium => year / 1000,
         Unit::Century => year / 100,
         Unit::Decade => year / 10,

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, TimestampMicrosecondArray};
-use arrow::datatypes::{DataType, Float64Type, Int64Type, TimestampMicrosecondType};
+use arrow::array::{ArrayRef, AsArray, TimestampMicrosecondArray};
+use arrow::datatypes::{DataType, Float64Type, Int64Type, IntervalMonthDayNanoType, TimestampMicrosecondType};
 use datafusion_common::ScalarValue;
 use datafusion_common::config::ConfigOptions;
 use datafusion_expr::ColumnarValue::{self, Array, Scalar};
@@ -12,7 +12,7 @@ use sightline_types::civil::DAY_US;
 use sightline_types::zone::Zone;
 
 use super::bulk::Times;
-use super::date_part::whole_of_day;
+use super::date_part::{count_seconds, whole_of_day};
 use super::date_trunc::truncated;
 use super::shift::in_range;
 use super::time_bucket::ORIGIN;
@@ -85,6 +85,12 @@ fn find_fields(args: &[ColumnarValue], config: &ConfigOptions) -> Option<(Times,
 }
 
 pub(super) fn date_part(args: &[ColumnarValue], config: &ConfigOptions) -> Option<ArrayRef> {
+    if let [Scalar(unit), Array(array)] = args
+        && let Some(intervals) = array.as_primitive_opt::<IntervalMonthDayNanoType>()
+    {
+        return (read_unit(unit)? == Unit::Epoch)
+            .then(|| Arc::new(intervals.unary::<_, Float64Type>(count_seconds)) as _);
+    }
     let (times, fields, scale) = find_fields(args, config)?;
     let divisor = 10_f64.powi(scale.into());
     Some(Arc::new(times.build::<Float64Type>(map_values(&fields, |field| field as f64 / divisor))))

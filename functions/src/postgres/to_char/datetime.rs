@@ -1,8 +1,11 @@
 //! Times and intervals by a template, as PostgreSQL's `DCH_to_char` does it.
 
+use std::fmt::Write;
+
 use arrow::datatypes::IntervalMonthDayNano;
 use datafusion_common::Result;
 use sightline_types::civil::{DAY_US, civil_from_days, days_from_civil, iso_week};
+use sightline_types::zone::Zone;
 
 use super::number::ordinal;
 use crate::postgres::template::{Case, DAYS, Field, MONTHS, Piece, ROMAN_MONTHS};
@@ -19,14 +22,17 @@ pub(super) struct Time {
     micros: i64,
     /// Days since 1970; none for an interval.
     date: Option<i64>,
-    /// Seconds east of UTC, and the zone's short name.
-    zone: Option<(i32, String)>,
+    /// Seconds east of UTC.
+    offset: i32,
+    /// The zone, and the moment at which to look up its short name.
+    zone: Option<(Zone, i64)>,
 }
 
 impl Time {
     /// A moment, in local time if a zone is given.
-    pub(super) fn of_timestamp(us: i64, zone: Option<(i32, String)>) -> Time {
-        let local = us.saturating_add(zone.as_ref().map_or(0, |z| i64::from(z.0)) * 1_000_000);
+    pub(super) fn of_timestamp(us: i64, zone: Option<Zone>) -> Time {
+        let offset = zone.map_or(0, |zone| zone.offset_at(us));
+        let local = us.saturating_add(i64::from(offset) * 1_000_000);
         let (day, time) = (local.div_euclid(DAY_US), local.rem_euclid(DAY_US));
         let (year, month, day_of_month) = civil_from_days(day);
         Time {
@@ -38,7 +44,8 @@ impl Time {
             second: time / 1_000_000 % 60,
             micros: time % 1_000_000,
             date: Some(day),
-            zone,
+            offset,
+            zone: zone.map(|zone| (zone, us)),
         }
     }
 
@@ -53,6 +60,7 @@ impl Time {
             second: us / 1_000_000 % 60,
             micros: us % 1_000_000,
             date: None,
+            offset: 0,
             zone: None,
         }
     }
@@ -72,31 +80,36 @@ pub(super) fn print(time: &Time, template: &[Piece]) -> Result<Option<String>> {
     if template.is_empty() {
         return Ok(None);
     }
-    let mut out = String::new();
+    let mut out = String::with_capacity(4 * template.len());
     for piece in template {
         match piece {
             Piece::Literal(c) | Piece::Quoted(c) => out.push(*c),
             Piece::Exact => {}
-            Piece::Field(field) => field_text(time, field, &mut out)?,
+            Piece::Field(field) => match find_number(time, field)? {
+                Some((value, width)) => write_number(&mut out, value, width, field),
+                None => out.push_str(&find_text(time, field)?),
+            },
         }
     }
     Ok(Some(out))
 }
 
-/// A number padded with zeros to a width, which a sign does not count in; no padding with FM.
-fn number(value: i64, width: usize, field: &Field) -> String {
-    let width = match (field.fill, value < 0) {
-        (true, _) => 0,
-        (false, true) => width + 1,
-        (false, false) => width,
-    };
-    let mut text = format!("{value:0width$}");
-    if let Some(case) = field.ordinal {
-        let digits = value.unsigned_abs().to_string();
-        let suffix = ordinal(digits.as_bytes());
-        text.push_str(&if case == Case::Lower { suffix.to_lowercase() } else { suffix.to_string() });
+/// Pads with zeros to a width, which a sign does not count in.
+fn write_number(out: &mut String, value: i64, width: usize, field: &Field) {
+    match (value, width) {
+        (0..100, 2) => out.extend([value / 10, value % 10].map(|digit| char::from(b'0' + digit as u8))),
+        _ => {
+            let width = width + usize::from(value < 0);
+            write!(out, "{value:0width$}").expect("a string takes any text");
+        }
     }
-    text
+    write_ordinal(out, value, field);
+}
+
+fn write_ordinal(out: &mut String, value: i64, field: &Field) {
+    if let Some(case) = field.ordinal {
+        out.push_str(&cased(ordinal(value.unsigned_abs().to_string().as_bytes()), case));
+    }
 }
 
 fn cased(text: &str, case: Case) -> String {
@@ -125,40 +138,85 @@ fn of_date(time: &Time) -> Result<i64> {
     }
 }
 
-fn field_text(time: &Time, f: &Field, out: &mut String) -> Result<()> {
-    let half = |hour: i64| if hour % 12 == 0 { 12 } else { hour % 12 };
-    let text = match f.key {
+/// The value of a field that is a number, and its least number of digits.
+fn find_number(time: &Time, f: &Field) -> Result<Option<(i64, usize)>> {
+    let (value, width) = match f.key {
+        "HH" | "HH12" => (if time.hour % 12 == 0 { 12 } else { time.hour % 12 }, 2),
+        "HH24" => (time.hour, 2),
+        "MI" => (time.minute, 2),
+        "SS" => (time.second, 2),
+        "FF1" => (time.micros / 100_000, 1),
+        "FF2" => (time.micros / 10_000, 2),
+        // These are padded even with FM.
+        "FF3" | "MS" => return Ok(Some((time.micros / 1000, 3))),
+        "FF6" | "US" => return Ok(Some((time.micros, 6))),
+        "FF4" => (time.micros / 100, 4),
+        "FF5" => (time.micros / 10, 5),
+        "SSSS" | "SSSSS" => (time.hour * 3600 + time.minute * 60 + time.second, 0),
+        "MM" => (time.month, 2),
+        "DDD" => match time.date {
+            Some(date) => (date - days_from_civil(time.year, 1, 1) + 1, 3),
+            None => {
+                let days = (time.year * 12 + time.month) * 30 + time.day;
+                (days, if days < 0 { 2 } else { 3 })
+            }
+        },
+        "IDDD" => {
+            let date = of_date(time)?;
+            ((iso_week(date).1 - 1) * 7 + from_monday(date), 3)
+        }
+        // The width of these counts a sign in.
+        "DD" => (time.day, if time.day < 0 { 1 } else { 2 }),
+        "D" => (from_monday(of_date(time)?) % 7 + 1, 0),
+        "ID" => (from_monday(of_date(time)?), 0),
+        "WW" => ((of_date(time)? - days_from_civil(time.year, 1, 1)) / 7 + 1, 2),
+        "IW" => (iso_week(of_date(time)?).1, 2),
+        "W" => ((time.day - 1) / 7 + 1, 0),
+        "Q" if time.month != 0 => ((time.month - 1) / 3 + 1, 0),
+        "CC" => {
+            let century = if time.is_interval() {
+                time.year / 100
+            } else if time.year > 0 {
+                (time.year - 1) / 100 + 1
+            } else {
+                time.year / 100 - 1
+            };
+            (century, if (-99..=99).contains(&century) { 2 } else { 0 })
+        }
+        "YYYY" => (time.civil_year(), 4),
+        "YYY" => (time.civil_year() % 1000, 3),
+        "YY" => (time.civil_year() % 100, 2),
+        "Y" => (time.civil_year() % 10, 0),
+        "IYYY" => (iso_year(time)?, 4),
+        "IYY" => (iso_year(time)? % 1000, 3),
+        "IY" => (iso_year(time)? % 100, 2),
+        "I" => (iso_year(time)? % 10, 0),
+        "J" => (julian(of_date(time)?), 0),
+        _ => return Ok(None),
+    };
+    Ok(Some((value, if f.fill { 0 } else { width })))
+}
+
+/// The text of any other field.
+fn find_text(time: &Time, f: &Field) -> Result<String> {
+    let (sign, offset) = (if time.offset < 0 { '-' } else { '+' }, time.offset.abs());
+    Ok(match f.key {
         "A.M." | "P.M." => cased(if time.hour % 24 >= 12 { "P.M." } else { "A.M." }, f.case),
         "AM" | "PM" => cased(if time.hour % 24 >= 12 { "PM" } else { "AM" }, f.case),
-        "HH" | "HH12" => number(half(time.hour), 2, f),
-        "HH24" => number(time.hour, 2, f),
-        "MI" => number(time.minute, 2, f),
-        "SS" => number(time.second, 2, f),
-        "FF1" => number(time.micros / 100_000, 1, f),
-        "FF2" => number(time.micros / 10_000, 2, f),
-        "FF3" | "MS" => number(time.micros / 1000, 3, &Field { fill: false, ..*f }),
-        "FF4" => number(time.micros / 100, 4, f),
-        "FF5" => number(time.micros / 10, 5, f),
-        "FF6" | "US" => number(time.micros, 6, &Field { fill: false, ..*f }),
-        "SSSS" | "SSSSS" => number(time.hour * 3600 + time.minute * 60 + time.second, 0, &Field { fill: true, ..*f }),
         "TZ" => {
             of_date(time)?;
-            let zone = time.zone.as_ref().map_or("", |z| z.1.as_str());
-            if f.case == Case::Lower { zone.to_lowercase() } else { zone.to_string() }
+            let name = time.zone.map(|(zone, us)| zone.abbreviation_at(us)).unwrap_or_default();
+            if f.case == Case::Lower { name.to_lowercase() } else { name.into_owned() }
         }
         "TZH" => {
             of_date(time)?;
-            let offset = offset(time);
-            let sign = if offset < 0 { '-' } else { '+' };
-            format!("{sign}{:02}", offset.abs() / 3600)
+            format!("{sign}{:02}", offset / 3600)
         }
-        "TZM" => format!("{:02}", offset(time).abs() / 60 % 60),
+        "TZM" => format!("{:02}", offset / 60 % 60),
         "OF" => {
             of_date(time)?;
-            let offset = offset(time);
-            let sign = if offset < 0 { '-' } else { '+' };
-            let hours = if f.fill { format!("{}", offset.abs() / 3600) } else { format!("{:02}", offset.abs() / 3600) };
-            match offset.abs() / 60 % 60 {
+            let hours = if f.fill { format!("{}", offset / 3600) } else { format!("{:02}", offset / 3600) };
+            match offset / 60 % 60 {
                 0 => format!("{sign}{hours}"),
                 minutes => format!("{sign}{hours}:{minutes:02}"),
             }
@@ -175,73 +233,17 @@ fn field_text(time: &Time, f: &Field, out: &mut String) -> Result<()> {
             of_date(time)?;
             month_name(time, f, f.key == "MONTH")
         }
-        "MM" => number(time.month, 2, f),
         "DAY" => name(weekday(of_date(time)?), f),
         "DY" => cased(&weekday(of_date(time)?)[..3], f.case),
-        "DDD" => match &time.date {
-            Some(date) => number(date - days_from_civil(time.year, 1, 1) + 1, 3, f),
-            None => {
-                let days = (time.year * 12 + time.month) * 30 + time.day;
-                number(days, if days < 0 { 2 } else { 3 }, f)
-            }
-        },
-        "IDDD" => {
-            let date = of_date(time)?;
-            number((iso_week(date).1 - 1) * 7 + from_monday(date), 3, f)
-        }
-        // The width of these counts a sign in.
-        "DD" => number(time.day, if time.day < 0 { 1 } else { 2 }, f),
-        "D" => number(from_monday(of_date(time)?) % 7 + 1, 0, &Field { fill: true, ..*f }),
-        "ID" => number(from_monday(of_date(time)?), 0, &Field { fill: true, ..*f }),
-        "WW" => number((of_date(time)? - days_from_civil(time.year, 1, 1)) / 7 + 1, 2, f),
-        "IW" => number(iso_week(of_date(time)?).1, 2, f),
-        "W" => number((time.day - 1) / 7 + 1, 0, &Field { fill: true, ..*f }),
-        "Q" => match time.month {
-            0 => String::new(),
-            month => number((month - 1) / 3 + 1, 0, &Field { fill: true, ..*f }),
-        },
-        "CC" => {
-            let century = if time.is_interval() {
-                time.year / 100
-            } else if time.year > 0 {
-                (time.year - 1) / 100 + 1
-            } else {
-                time.year / 100 - 1
-            };
-            let width = if (-99..=99).contains(&century) { 2 } else { 0 };
-            number(century, width, f)
-        }
         "Y,YYY" => {
             let year = time.civil_year();
-            let text = format!("{},{:03}", year / 1000, year % 1000);
-            with_ordinal(text, year, f)
+            let mut text = format!("{},{:03}", year / 1000, year % 1000);
+            write_ordinal(&mut text, year, f);
+            text
         }
-        "YYYY" => number(time.civil_year(), 4, f),
-        "YYY" => number(time.civil_year() % 1000, 3, f),
-        "YY" => number(time.civil_year() % 100, 2, f),
-        "Y" => number(time.civil_year() % 10, 1, &Field { fill: true, ..*f }),
-        "IYYY" => number(iso_year(time)?, 4, f),
-        "IYY" => number(iso_year(time)? % 1000, 3, f),
-        "IY" => number(iso_year(time)? % 100, 2, f),
-        "I" => number(iso_year(time)? % 10, 1, &Field { fill: true, ..*f }),
         "RM" => roman_month(time, f),
-        "J" => number(julian(of_date(time)?), 0, &Field { fill: true, ..*f }),
         _ => String::new(),
-    };
-    out.push_str(&text);
-    Ok(())
-}
-
-fn with_ordinal(mut text: String, value: i64, f: &Field) -> String {
-    if let Some(case) = f.ordinal {
-        let digits = value.unsigned_abs().to_string();
-        text.push_str(&cased(ordinal(digits.as_bytes()), case));
-    }
-    text
-}
-
-fn offset(time: &Time) -> i32 {
-    time.zone.as_ref().map_or(0, |z| z.0)
+    })
 }
 
 /// The name in full or its first three letters; nothing for an interval without months.

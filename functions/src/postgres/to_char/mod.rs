@@ -2,6 +2,7 @@
 
 mod datetime;
 mod number;
+mod periods;
 
 use arrow::array::{ArrayRef, AsArray, PrimitiveArray};
 use arrow::datatypes::{
@@ -9,9 +10,11 @@ use arrow::datatypes::{
     TimestampMicrosecondType,
 };
 use datafusion_common::Result;
-use sightline_types::zone::is_infinite;
+use sightline_types::zone::{Zone, is_infinite};
 
-use super::template::{self, Piece};
+use self::number::{Format, Input};
+use super::template::cache_templates;
+use crate::last_parsed::LastParsed;
 use crate::numeric::Numbers;
 use crate::udf::{Call, Form, Function, Type};
 
@@ -19,8 +22,8 @@ pub(super) const FUNCTION: Function = Function::new(
     "to_char",
     "Converts a number, a time or an interval to text by a template.",
     &[
-        Form::new(&[Type::Timestamp, Type::Text], Type::Text, timestamp),
-        Form::new(&[Type::TimestampTz, Type::Text], Type::Text, timestamptz),
+        Form::new(&[Type::Timestamp, Type::Text], Type::Text, |call| print_timestamps(call, None)),
+        Form::new(&[Type::TimestampTz, Type::Text], Type::Text, |call| print_timestamps(call, Some(call.zone()))),
         Form::new(&[Type::Interval, Type::Text], Type::Text, interval),
         Form::new(&[Type::Time, Type::Text], Type::Text, |call| {
             let times = call.args[0].as_primitive::<Time64MicrosecondType>();
@@ -35,49 +38,15 @@ pub(super) const FUNCTION: Function = Function::new(
         }),
     ],
 )
-.stable();
+.stable()
+.with_fast_path(periods::print_periods);
 
-/// The template of each row, read once if it is the same for all.
-struct Templates {
-    last: std::cell::RefCell<(String, Vec<Piece>)>,
-}
-
-impl Templates {
-    fn new() -> Templates {
-        Templates { last: std::cell::RefCell::new((String::new(), Vec::new())) }
-    }
-
-    fn with<T>(&self, text: &str, f: impl FnOnce(&[Piece]) -> T) -> T {
-        let mut last = self.last.borrow_mut();
-        if last.0 != text {
-            *last = (text.to_string(), template::parse(text));
-        }
-        f(&last.1)
-    }
-}
-
-fn timestamp(call: &Call) -> Result<ArrayRef> {
-    let (times, formats, templates) = (call.primitive::<TimestampMicrosecondType>(0), call.text(1), Templates::new());
-    call.map_text(|row| {
-        if is_infinite(times.value(row)) {
-            return Ok(None);
-        }
-        let time = datetime::Time::of_timestamp(times.value(row), None);
-        templates.with(formats.value(row), |t| datetime::print(&time, t))
-    })
-}
-
-fn timestamptz(call: &Call) -> Result<ArrayRef> {
-    let (times, formats, templates) = (call.primitive::<TimestampMicrosecondType>(0), call.text(1), Templates::new());
-    let zone = call.zone();
-    call.map_text(|row| {
-        let utc = times.value(row);
-        if is_infinite(utc) {
-            return Ok(None);
-        }
-        let offset = zone.offset_at(utc);
-        let time = datetime::Time::of_timestamp(utc, Some((offset, zone.abbreviation_at(utc).into_owned())));
-        templates.with(formats.value(row), |t| datetime::print(&time, t))
+/// `zone` is that of a `timestamptz`.
+fn print_timestamps(call: &Call, zone: Option<Zone>) -> Result<ArrayRef> {
+    let (times, formats, templates) = (call.primitive::<TimestampMicrosecondType>(0), call.text(1), cache_templates());
+    call.map_text(|row| match times.value(row) {
+        us if is_infinite(us) => Ok(None),
+        us => datetime::print(&datetime::Time::of_timestamp(us, zone), &templates.get(formats.value(row))?),
     })
 }
 
@@ -86,37 +55,35 @@ fn interval(call: &Call) -> Result<ArrayRef> {
 }
 
 fn of_intervals(call: &Call, intervals: &PrimitiveArray<IntervalMonthDayNanoType>) -> Result<ArrayRef> {
-    let (formats, templates) = (call.text(1), Templates::new());
+    let (formats, templates) = (call.text(1), cache_templates());
     call.map_text(|row| {
-        let time = datetime::Time::of_interval(&intervals.value(row));
-        templates.with(formats.value(row), |t| datetime::print(&time, t))
+        datetime::print(&datetime::Time::of_interval(&intervals.value(row)), &templates.get(formats.value(row))?)
     })
+}
+
+fn print_numbers(call: &Call, print: impl Fn(usize, &Format) -> Result<String>) -> Result<ArrayRef> {
+    let (templates, formats) = (call.text(1), LastParsed::new(Format::parse));
+    call.map_text(|row| print(row, &*formats.get(templates.value(row))?).map(Some))
 }
 
 fn integer(call: &Call) -> Result<ArrayRef> {
-    let (numbers, formats) = (call.primitive::<Int64Type>(0), call.text(1));
-    call.map_text(|row| {
-        let text = numbers.value(row).to_string();
-        number::to_char(&number::Input::Exact(&text), formats.value(row)).map(Some)
-    })
+    let numbers = call.primitive::<Int64Type>(0);
+    print_numbers(call, |row, format| number::to_char(&Input::Exact(&numbers.value(row).to_string()), format))
 }
 
 fn float(call: &Call, numbers: &PrimitiveArray<Float64Type>, digits: u32) -> Result<ArrayRef> {
-    let formats = call.text(1);
-    call.map_text(|row| {
-        number::to_char(&number::Input::Float(numbers.value(row), digits), formats.value(row)).map(Some)
-    })
+    print_numbers(call, |row, format| number::to_char(&Input::Float(numbers.value(row), digits), format))
 }
 
 fn numeric(call: &Call) -> Result<ArrayRef> {
-    let (numbers, formats) = (Numbers::new(&call.args[0])?, call.text(1));
-    call.map_text(|row| {
+    let numbers = Numbers::new(&call.args[0])?;
+    print_numbers(call, |row, format| {
         let value = numbers.value(row);
         let input = match value.decimal() {
-            Some(_) => number::Input::Exact(&value.to_string()),
-            None => number::Input::Float(value.to_f64().unwrap_or(f64::NAN), u32::MAX),
+            Some(_) => Input::Exact(&value.to_string()),
+            None => Input::Float(value.to_f64().unwrap_or(f64::NAN), u32::MAX),
         };
-        number::to_char(&input, formats.value(row)).map(Some)
+        number::to_char(&input, format)
     })
 }
 

@@ -5,6 +5,7 @@ use datafusion_common::Result;
 use sightline_types::function_error::FunctionError;
 
 use crate::error::refuse;
+use crate::postgres::template::is_lower_case_of;
 
 /// What is printed.
 pub(super) enum Input<'a> {
@@ -60,6 +61,7 @@ const KEYS: [(&str, Key); 20] = [
     ("V", Key::Shift),
 ];
 
+#[derive(Clone, Copy)]
 enum Node {
     Key(Key),
     Literal(char),
@@ -73,7 +75,8 @@ enum Sign {
 }
 
 /// What a template asks for.
-struct Format {
+#[derive(Clone)]
+pub(super) struct Format {
     nodes: Vec<Node>,
     pre: usize,
     post: usize,
@@ -97,12 +100,12 @@ fn find(text: &str) -> Option<(usize, Key)> {
     let lower_too = |key: &str| !matches!(key, "RN" | "rn" | "TH" | "th");
     KEYS.iter().find_map(|(key, id)| {
         let head = text.get(..key.len())?;
-        (head == *key || (lower_too(key) && head == key.to_lowercase())).then_some((key.len(), *id))
+        (head == *key || (lower_too(key) && is_lower_case_of(head, key))).then_some((key.len(), *id))
     })
 }
 
 impl Format {
-    fn parse(template: &str) -> Result<Format> {
+    pub(super) fn parse(template: &str) -> Result<Format> {
         let mut format = Format {
             nodes: Vec::new(),
             pre: 0,
@@ -260,11 +263,11 @@ impl Format {
 }
 
 /// The number by the template.
-pub(super) fn to_char(input: &Input<'_>, template: &str) -> Result<String> {
-    if template.is_empty() {
+pub(super) fn to_char(input: &Input<'_>, format: &Format) -> Result<String> {
+    if format.nodes.is_empty() {
         return Ok(String::new());
     }
-    let mut format = Format::parse(template)?;
+    let mut format = format.clone();
     if format.roman {
         return Ok(roman(input, &format));
     }

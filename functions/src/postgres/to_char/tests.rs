@@ -4,7 +4,8 @@
 use chrono::NaiveDateTime;
 
 use super::datetime::{self, Time};
-use super::number::{self, Input};
+use super::number::{self, Format, Input};
+use super::periods::find_period;
 use crate::postgres::template;
 
 /// The rows that differ, as text.
@@ -25,7 +26,8 @@ fn differences(file: &str, answer: impl Fn(&str, &str) -> String) -> Vec<String>
 #[test]
 fn numbers_are_postgresqls() {
     let wrong = differences(include_str!("numbers.tsv"), |value, format| {
-        number::to_char(&Input::Exact(value), format).unwrap_or_else(|e| e.to_string())
+        let text = Format::parse(format).and_then(|format| number::to_char(&Input::Exact(value), &format));
+        text.unwrap_or_else(|e| e.to_string())
     });
     assert!(wrong.is_empty(), "{} differ:\n{}", wrong.len(), wrong.join("\n"));
 }
@@ -54,4 +56,18 @@ fn times_are_postgresqls() {
         datetime::print(&time, &template::parse(format)).map_or_else(|e| e.to_string(), Option::unwrap_or_default)
     });
     assert!(wrong.is_empty(), "{} differ:\n{}", wrong.len(), wrong.join("\n"));
+}
+
+#[test]
+fn a_text_is_the_same_throughout_its_period() {
+    // 1 January 2021, which is in the last week of 2020.
+    let start = 1_609_459_200_000_000;
+    for key in template::KEYS {
+        let pieces = template::parse(key);
+        let Some(length) = find_period(&pieces) else { continue };
+        let print = |us: i64| datetime::print(&Time::of_timestamp(us, None), &pieces).unwrap();
+        for offset in [length / 3, length / 2, length - 1] {
+            assert_eq!(print(start + offset), print(start), "{key}");
+        }
+    }
 }

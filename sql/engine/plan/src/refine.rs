@@ -13,6 +13,7 @@ use datafusion::physical_planner::ExtensionPlanner;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint};
+use sightline_passes::datatype::numeric::unpack_numerics;
 use sightline_passes::lower::short_circuit::guard_plan;
 use sightline_passes::workaround::finished;
 use sightline_types::error::Result;
@@ -59,7 +60,7 @@ pub(crate) fn prepare(ctx: &QueryContext, state: &SessionState, plan: LogicalPla
 /// # Errors
 /// 57014 if the statement is cancelled; those of compiling a condition.
 pub fn prepare_for_execution(plan: LogicalPlan, props: &ExecutionProps) -> datafusion::common::Result<LogicalPlan> {
-    guard_plan(finished(crate::effects::complete_plan(plan)?)?, props)
+    guard_plan(unpack_numerics(finished(crate::effects::complete_plan(plan)?)?)?, props)
 }
 
 /// The planners that a refined plan needs.

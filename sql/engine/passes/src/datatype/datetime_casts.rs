@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, ArrowPrimitiveType, AsArray, PrimitiveArray};
+use arrow::buffer::NullBuffer;
 use arrow::compute::cast;
 use arrow::datatypes::{
     DataType, Date32Type, Field, IntervalMonthDayNano, IntervalMonthDayNanoType, Time64MicrosecondType,
@@ -58,11 +59,13 @@ pub(super) fn zip<A: ArrowPrimitiveType, B: ArrowPrimitiveType, C: ArrowPrimitiv
     f: impl Fn(A::Native, B::Native) -> Result<C::Native>,
 ) -> Result<PrimitiveArray<C>> {
     let (left, right) = (left.as_primitive::<A>(), right.as_primitive::<B>());
-    let both = |pair| match pair {
-        (Some(l), Some(r)) => f(l, r).map(Some),
-        _ => Ok(None),
-    };
-    left.iter().zip(right).map(both).collect()
+    let (nulls, mut results) = (NullBuffer::union(left.nulls(), right.nulls()), vec![C::Native::default(); left.len()]);
+    for (row, (result, (l, r))) in results.iter_mut().zip(left.values().iter().zip(right.values())).enumerate() {
+        if nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row)) {
+            *result = f(*l, *r)?;
+        }
+    }
+    Ok(PrimitiveArray::new(results.into(), nulls))
 }
 
 /// Midnight of a date, microseconds since 1970.

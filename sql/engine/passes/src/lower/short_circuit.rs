@@ -11,6 +11,6 @@ mod closure;
 mod filter;
 mod guarded;
 
-pub use self::closure::{guard_expression, guard_plan};
+pub use self::closure::{guard_expression, guard_plan, remove_guards};
 pub use self::filter::{GuardFilters, Guards};
 pub use self::guarded::guard;

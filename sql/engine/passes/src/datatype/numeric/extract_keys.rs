@@ -39,7 +39,7 @@ fn read_integer(expr: &Expr) -> Option<i64> {
 }
 
 /// The unit of a call of `extract`, and the type of what it is extracted from.
-fn read_extract<'a>(expr: &'a Expr, schema: &DFSchema) -> Option<(&'a str, DataType)> {
+pub(super) fn read_extract<'a>(expr: &'a Expr, schema: &DFSchema) -> Option<(&'a str, DataType)> {
     let ("extract", [unit, time]) = split_call(expr)? else { return None };
     // Type coercion casts the literal.
     let unit = if let Expr::Cast(cast) = unit { &cast.expr } else { unit };

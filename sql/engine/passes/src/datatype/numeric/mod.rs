@@ -14,6 +14,7 @@ mod linear_sums;
 mod nodes;
 mod operator;
 mod unify;
+mod unpacked;
 
 use std::sync::Arc;
 
@@ -36,6 +37,7 @@ pub(crate) use self::nodes::{rewrite as rewrite_node, rewrite_subquery};
 pub(crate) use self::operator::{expression, planned};
 pub(super) use self::unify::array_items;
 pub(crate) use self::unify::{case, converted, of_column, summed};
+pub use self::unpacked::unpack_numerics;
 use crate::inline_udf::{Body, Kernel};
 
 /// The most digits that a `Decimal128` has.

@@ -15,7 +15,8 @@ use datafusion::logical_expr::{
     ColumnarValue, Expr, ExprSchemable, Join, LogicalPlan, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
     Volatility, ident,
 };
-use datafusion::physical_expr::create_physical_expr;
+use datafusion::physical_expr::expressions::Column;
+use datafusion::physical_expr::{ScalarFunctionExpr, create_physical_expr};
 
 use super::guarded::{Expression, guard, guard_conjuncts};
 use crate::fallible::{is_partial, may_fail};
@@ -50,6 +51,21 @@ pub fn guard_expression(expr: Expr, schema: &DFSchema, props: &ExecutionProps) -
         let is_done = is_connective(&part) || matches!(part, Expr::Lambda(_));
         Ok(Transformed::new(part, false, if is_done { TreeNodeRecursion::Jump } else { TreeNodeRecursion::Continue }))
     })
+}
+
+/// The condition that a guarded one stands for, so that its parts can be inspected. Evaluating it may fail for more rows.
+pub fn remove_guards(condition: &Expression) -> Result<Expression> {
+    let call = condition.downcast_ref::<ScalarFunctionExpr>();
+    let Some((closure, args)) =
+        call.and_then(|call| Some((call.fun().inner().downcast_ref::<Closure>()?, call.args())))
+    else {
+        return Ok(condition.clone());
+    };
+    let substitute = |part: Expression| match part.downcast_ref::<Column>() {
+        Some(parameter) => Ok(Transformed::yes(args[parameter.index()].clone())),
+        None => Ok(Transformed::no(part)),
+    };
+    closure.unguarded.clone().transform_up(substitute).data()
 }
 
 fn is_connective(expr: &Expr) -> bool {
@@ -132,12 +148,13 @@ fn enclose(
         Ok(Transformed::new(ident(name), true, TreeNodeRecursion::Jump))
     });
     let (body, parameters) = (body?.data, DFSchema::try_from(Schema::new(fields))?);
-    let compiled = guard(create_physical_expr(&body, &parameters, props, &PhysicalPlanningContext::default())?)?;
+    let unguarded = create_physical_expr(&body, &parameters, props, &PhysicalPlanningContext::default())?;
+    let compiled = guard(unguarded.clone())?;
     let signature = match arguments.len() {
         0 => Signature::nullary(volatility),
         count => Signature::any(count, volatility),
     };
-    let closure = Closure { name: format!("[{compiled}]"), body, compiled, signature };
+    let closure = Closure { name: format!("[{compiled}]"), body, unguarded, compiled, signature };
     Ok(ScalarUDF::new_from_impl(closure).call(arguments))
 }
 
@@ -146,6 +163,7 @@ struct Closure {
     name: String,
     /// Over the columns `$1`, `$2` and so on.
     body: Expr,
+    unguarded: Expression,
     compiled: Expression,
     signature: Signature,
 }
