@@ -9,6 +9,7 @@ use datafusion::physical_expr::expressions::Column;
 use datafusion::physical_plan::aggregates::AggregateExec;
 use datafusion::physical_plan::coalesce_partitions::CoalescePartitionsExec;
 use datafusion::physical_plan::filter::FilterExec;
+use datafusion::physical_plan::limit::{GlobalLimitExec, LocalLimitExec};
 use datafusion::physical_plan::projection::ProjectionExec;
 use datafusion::physical_plan::repartition::RepartitionExec;
 use datafusion::physical_plan::sorts::sort::SortExec;
@@ -29,6 +30,8 @@ pub(crate) struct Demand {
     pub(crate) cluster_keys: Vec<Expression>,
     /// Set if a sort with a limit keeps only the best rows.
     pub(crate) top: Option<Top>,
+    /// Set if a limit keeps this many rows, and any will do.
+    pub(crate) limit: Option<usize>,
 }
 
 impl Demand {
@@ -48,7 +51,8 @@ impl Demand {
             Some(_) => true,
         };
         let order = self.needs_order(node, child)?;
-        Ok(Demand { partitioning, order, cluster_keys: self.find_cluster_keys(node), top: find_top(node, self.top) })
+        let (top, limit) = (find_top(node, self.top), find_limit(node, self.limit));
+        Ok(Demand { partitioning, order, cluster_keys: self.find_cluster_keys(node), top, limit })
     }
 
     fn needs_order(&self, node: &Plan, child: usize) -> Result<bool> {
@@ -87,6 +91,15 @@ impl Demand {
 
 pub(crate) fn is_exchange(node: &Plan) -> bool {
     node.is::<RepartitionExec>() || node.is::<CoalescePartitionsExec>()
+}
+
+/// How many rows of its input `node` needs, if it does not matter which.
+fn find_limit(node: &Plan, above: Option<usize>) -> Option<usize> {
+    if let Some(limit) = node.downcast_ref::<GlobalLimitExec>() {
+        return limit.fetch()?.checked_add(limit.skip());
+    }
+    let passes_rows = node.is::<LocalLimitExec>() || node.is::<CoalescePartitionsExec>() || node.is::<ProjectionExec>();
+    node.fetch().or(above).filter(|_| passes_rows)
 }
 
 /// What a sort with a limit needs of the input of `node`, which is that sort or lies below it.

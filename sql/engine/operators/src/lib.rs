@@ -1,4 +1,4 @@
-//! Faster operators for GROUP BY, hash joins, sorts and windows.
+//! Faster operators for GROUP BY, joins, sorts and windows.
 //!
 //! DataFusion plans a query with its own operators. Once that plan is otherwise final, `rule` swaps in these, as far as
 //! `demand` shows that the operators above will not notice. A case that is not supported keeps DataFusion's operator.
@@ -6,7 +6,7 @@
 //! | Module | Algorithm | When memory runs out |
 //! |---|---|---|
 //! | `groups` | Hash aggregation, partitioned into buckets by hash | Spills |
-//! | `join` | Hash join with one shared build side | Fails |
+//! | `join` | Hash join and range join with one shared build side | Fails; without keys it falls back to a nested loop |
 //! | `sort` | Distribution into buckets, then a radix sort of each | Spills, or falls back to DataFusion's sort |
 //! | `window` | Array loops over many sorted partitions at once | Falls back to DataFusion's window |
 //!

@@ -18,7 +18,7 @@ use datafusion::physical_plan::coalesce_partitions::CoalescePartitionsExec;
 use datafusion::physical_plan::coop::CooperativeExec;
 use datafusion::physical_plan::execution_plan::{EmissionType, replace_children_if_necessary};
 use datafusion::physical_plan::filter::FilterExec;
-use datafusion::physical_plan::joins::HashJoinExec;
+use datafusion::physical_plan::joins::{HashJoinExec, NestedLoopJoinExec};
 use datafusion::physical_plan::limit::GlobalLimitExec;
 use datafusion::physical_plan::projection::ProjectionExec;
 use datafusion::physical_plan::repartition::RepartitionExec;
@@ -34,7 +34,7 @@ use crate::adjacent::AdjacentGroups;
 use crate::demand::{Demand, is_exchange};
 use crate::fallback::Template;
 use crate::groups::choice::GroupsChoice;
-use crate::groups::exec::GroupsExec;
+use crate::groups::exec::{GroupsExec, Wanted};
 use crate::groups::sorted::SortedGroups;
 use crate::groups::stages::plan_stages;
 use crate::groups::top::Top;
@@ -62,7 +62,8 @@ impl PhysicalOptimizerRule for ReplaceOperators {
         let is_parallel = config.execution.target_partitions > 1;
         let is_candidate = |node: &Plan| {
             let is_ordered = node.is::<SortExec>() || node.is::<WindowAggExec>();
-            node.is::<AggregateExec>() || node.is::<HashJoinExec>() || (is_parallel && is_ordered) || needs_keys(node)
+            let is_join = node.is::<HashJoinExec>() || node.is::<NestedLoopJoinExec>();
+            node.is::<AggregateExec>() || is_join || (is_parallel && is_ordered) || needs_keys(node)
         };
         if !plan.exists(|node| Ok(is_candidate(node)))? {
             return Ok(plan);
@@ -267,7 +268,8 @@ impl Rewriter<'_> {
             });
             let top = top.map(|top| Top { column: top.column - stage.key_count(), ..top });
             let properties = properties.with_partitioning(Partitioning::UnknownPartitioning(partitions));
-            plan = GroupsExec::create(plan, Arc::new(stage), top, Arc::new(properties));
+            let limit = demand.limit.filter(|_| n + 1 == count && !stage.emits_states);
+            plan = GroupsExec::create(plan, Arc::new(stage), Wanted { top, limit }, Arc::new(properties));
         }
         add_exchange(plan)
     }

@@ -13,13 +13,14 @@
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, RecordBatch};
-use arrow::compute::concat;
+use arrow::compute::{concat, take_arrays};
 use datafusion::common::{HashSet, Result};
 use datafusion::execution::SpillFile;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::physical_plan::SpillManager;
 use sightline_functions::aggregate::size::{ARRAY_BYTES, copied_bytes, shared_bytes};
 
+use super::chosen::{ChosenGroups, take_input};
 use super::chunk::{BUCKETS, Chunk};
 use super::exec::Run;
 use super::grouping::Input;
@@ -120,10 +121,30 @@ impl Collector {
             return Ok(());
         }
         if self.depth == 0 {
-            return grouping.read(batch, |keys, inputs| self.add(keys, inputs, rows));
+            return grouping.read(batch, |keys, inputs| self.add_wanted(keys, inputs, rows));
         }
         let (keys, states) = batch.columns().split_at(grouping.key_count());
         self.add(keys, &grouping.split_states(states), rows)
+    }
+
+    fn add_wanted(&mut self, keys: &[ArrayRef], inputs: &[Input], rows: usize) -> Result<()> {
+        let Some(chosen) = self.run.chosen.get() else { return self.add(keys, inputs, rows) };
+        let selected = chosen.select_rows(&self.run.grouping.layout, keys, rows)?;
+        if selected.is_empty() {
+            return Ok(());
+        }
+        let inputs = inputs.iter().map(|input| take_input(input, &selected)).collect::<Result<Vec<_>>>()?;
+        self.add(&take_arrays(keys, &selected, None)?, &inputs, selected.len())
+    }
+
+    fn choose_groups(&mut self) {
+        // Groups from a file may come after others have been emitted. An array is faster than the test would be.
+        let is_open = self.depth == 0 && self.run.chosen.get().is_none() && !self.table.keys().is_dense();
+        if let Some(wanted) = self.run.wanted.limit.filter(|_| is_open)
+            && let Some(chosen) = ChosenGroups::choose(self.table.keys().stored(), wanted, self.run.batch_rows)
+        {
+            self.run.chosen.get_or_init(|| chosen);
+        }
     }
 
     fn add(&mut self, keys: &[ArrayRef], inputs: &[Input], rows: usize) -> Result<()> {
@@ -139,6 +160,7 @@ impl Collector {
             let is_added = self.table.add(&keys, inputs, rows, usize::MAX)?;
             debug_assert!(is_added, "a table without a flush threshold takes every batch");
         }
+        self.choose_groups();
         let groups = self.table.group_count();
         let rows_read = self.table.rows_read();
         let is_nearly_unique = groups >= self.groups_max / 4 && rows_read < groups + groups / UNIQUE_FRACTION;

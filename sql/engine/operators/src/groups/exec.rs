@@ -1,7 +1,7 @@
 //! The operator as a node of a physical plan.
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DataFusionError, Result, internal_err};
@@ -17,6 +17,7 @@ use futures::{FutureExt, TryFutureExt, TryStreamExt};
 use parking_lot::Mutex;
 use sightline_scan::request_codes;
 
+use super::chosen::ChosenGroups;
 use super::collect::Collector;
 use super::grouping::{Grouping, Source};
 use super::merge::{Job, Merger, create_jobs};
@@ -29,10 +30,19 @@ const LIMIT_FRACTION: usize = 2;
 
 type Jobs = Shared<BoxFuture<'static, Result<Arc<Mutex<Vec<Job>>>, Arc<DataFusionError>>>>;
 
+/// Which of the groups the operators above keep.
+#[derive(Clone, Copy)]
+pub(crate) struct Wanted {
+    pub(crate) top: Option<Top>,
+    /// Any this many.
+    pub(crate) limit: Option<usize>,
+}
+
 /// What the threads of one execution share.
 pub(crate) struct Run {
     pub(crate) grouping: Arc<Grouping>,
-    pub(crate) top: Option<Top>,
+    pub(crate) wanted: Wanted,
+    pub(crate) chosen: OnceLock<ChosenGroups>,
     pub(crate) context: Arc<TaskContext>,
     /// Other sizes are multiples of it, so that tests with tiny batches reach every phase.
     pub(crate) batch_rows: usize,
@@ -53,7 +63,7 @@ struct Execution {
 pub(crate) struct GroupsExec {
     input: Plan,
     grouping: Arc<Grouping>,
-    top: Option<Top>,
+    wanted: Wanted,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
     execution: Mutex<Option<Execution>>,
@@ -63,11 +73,11 @@ impl GroupsExec {
     pub(crate) fn create(
         input: Plan,
         grouping: Arc<Grouping>,
-        top: Option<Top>,
+        wanted: Wanted,
         properties: Arc<PlanProperties>,
     ) -> Plan {
         let (metrics, execution) = Default::default();
-        Arc::new(GroupsExec { input, grouping, top, properties, metrics, execution })
+        Arc::new(GroupsExec { input, grouping, wanted, properties, metrics, execution })
     }
 
     fn start(&self, context: Arc<TaskContext>) -> Execution {
@@ -76,7 +86,8 @@ impl GroupsExec {
         let spill_metrics = SpillMetrics::new(&self.metrics, 0);
         let run = Arc::new(Run {
             grouping: self.grouping.clone(),
-            top: self.top,
+            wanted: self.wanted,
+            chosen: OnceLock::new(),
             batch_rows: context.session_config().batch_size(),
             share: read_memory_limit(&context) / LIMIT_FRACTION / inputs.max(outputs),
             spills: SpillManager::new(context.runtime_env(), spill_metrics, self.grouping.state_schema.clone()),
@@ -144,7 +155,8 @@ impl DisplayAs for GroupsExec {
         if group_by.has_grouping_set() {
             write!(f, ", sets={}", group_by.groups().len())?;
         }
-        self.top.map_or(Ok(()), |top| write!(f, ", top={}", top.rows))
+        self.wanted.limit.map_or(Ok(()), |rows| write!(f, ", limit={rows}"))?;
+        self.wanted.top.map_or(Ok(()), |top| write!(f, ", top={}", top.rows))
     }
 }
 
@@ -170,11 +182,11 @@ impl ExecutionPlan for GroupsExec {
 
     fn with_new_children(self: Arc<Self>, mut children: Vec<Plan>) -> Result<Plan> {
         let Some(input) = children.pop() else { return internal_err!("GROUP BY has one input") };
-        Ok(GroupsExec::create(input, self.grouping.clone(), self.top, self.properties.clone()))
+        Ok(GroupsExec::create(input, self.grouping.clone(), self.wanted, self.properties.clone()))
     }
 
     fn reset_state(self: Arc<Self>) -> Result<Plan> {
-        Ok(GroupsExec::create(self.input.clone(), self.grouping.clone(), self.top, self.properties.clone()))
+        Ok(GroupsExec::create(self.input.clone(), self.grouping.clone(), self.wanted, self.properties.clone()))
     }
 
     fn metrics(&self) -> Option<MetricsSet> {

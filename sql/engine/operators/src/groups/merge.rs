@@ -99,7 +99,7 @@ pub(crate) struct Merger {
 
 impl Merger {
     pub(crate) fn new(run: Arc<Run>, shared_jobs: Arc<Mutex<Vec<Job>>>, time: Time) -> Merger {
-        Merger { top: run.top.map(TopFilter::new), run, shared_jobs, own_jobs: Vec::new(), output: None, time }
+        Merger { top: run.wanted.top.map(TopFilter::new), run, shared_jobs, own_jobs: Vec::new(), output: None, time }
     }
 
     pub(crate) async fn next_batch(&mut self) -> Result<Option<RecordBatch>> {
@@ -174,7 +174,7 @@ impl Merger {
         let (keys, values) = table.finish(self.run.grouping.emits_states)?;
         let selected = match &mut self.top {
             Some(top) => top.select_rows(&values)?,
-            None => None,
+            None => self.run.chosen.get().map(|chosen| chosen.select_keys(&keys)),
         };
         let rows = selected.unwrap_or_else(|| (0..keys.len() as u32).collect());
         let size = keys.size() + values.iter().map(|column| column.get_array_memory_size()).sum::<usize>();

@@ -31,13 +31,14 @@
 //! # Variants and limits
 //!
 //! `stages` expresses grouping sets and `count(DISTINCT x)` as two of these operators. Aggregates that need all rows of
-//! a group use a sort instead (`sorted`, `choice`).
+//! a group use a sort instead (`sorted`, `choice`). Under a LIMIT, only the groups that it keeps are computed (`chosen`).
 //!
 //! The output has no order and no partitioning, and starts only when the input has ended. So DataFusion's operator
 //! stays where it can stream sorted input or stop at a limit. It also stays for keys and states that are not supported.
 
 mod buffered;
 pub(crate) mod choice;
+mod chosen;
 pub(crate) mod chunk;
 pub(crate) mod collect;
 pub(crate) mod exec;

@@ -16,6 +16,7 @@ use sightline_functions::aggregate::size::{ARRAY_BYTES, copied_bytes};
 use super::Join;
 use super::index::JoinIndex;
 use super::membership::publish;
+use super::ranges::RangeIndex;
 use crate::{count_partitions, evaluate};
 
 /// Row numbers have 32 bits, and the hash index needs twice as many slots.
@@ -26,6 +27,7 @@ pub(super) struct BuildSide {
     pub(super) columns: Vec<Option<ArrayRef>>,
     pub(super) rows: usize,
     pub(super) index: Arc<JoinIndex>,
+    pub(super) ranges: Option<RangeIndex>,
     /// For a join that emits build rows at the end: which have matched, and how many threads still probe.
     pub(super) matches: Mutex<(Vec<bool>, usize)>,
     pub(super) reservation: MemoryReservation,
@@ -33,7 +35,7 @@ pub(super) struct BuildSide {
 
 pub(super) async fn build(join: Arc<Join>, context: Arc<TaskContext>, time: Time) -> Result<Arc<BuildSide>> {
     let reservation = MemoryConsumer::new("HashJoinInput").register(context.memory_pool());
-    let schema = join.build.schema();
+    let (schema, batch_rows) = (join.build.schema(), context.session_config().batch_size());
     let mut pieces = vec![Vec::new(); schema.fields().len()];
     let (mut key_pieces, mut rows) = (vec![Vec::new(); join.on.len()], 0);
     let mut batches = join.build.execute(0, context)?;
@@ -75,8 +77,9 @@ pub(super) async fn build(join: Arc<Join>, context: Arc<TaskContext>, time: Time
         }
         filter.mark_complete();
     }
+    let ranges = RangeIndex::build(&join, &index, (&columns, rows), batch_rows, &reservation);
     let matches = Mutex::new((Vec::new(), count_partitions(&join.probe)));
-    Ok(Arc::new(BuildSide { columns, rows, index, matches, reservation }))
+    Ok(Arc::new(BuildSide { columns, rows, index, ranges, matches, reservation }))
 }
 
 /// Reserves memory for a batch. Strings are copied if their buffers mostly hold the text of other rows, as after a

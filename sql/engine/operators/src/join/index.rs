@@ -10,6 +10,7 @@
 //!
 //! If all keys are unique, `starts` is left out. Unless NULLs match, rows with a NULL key are not in the index.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::ArrayRef;
@@ -154,10 +155,16 @@ impl JoinIndex {
 
     #[inline]
     pub(super) fn rows(&self, key: u32) -> &[u32] {
+        &self.rows[self.find_span(key)]
+    }
+
+    /// The positions of a key's rows among those of all keys.
+    #[inline]
+    pub(super) fn find_span(&self, key: u32) -> Range<usize> {
         let key = key as usize;
         match self.starts.is_empty() {
-            true => &self.rows[key..=key],
-            false => &self.rows[self.starts[key] as usize..self.starts[key + 1] as usize],
+            true => key..key + 1,
+            false => self.starts[key] as usize..self.starts[key + 1] as usize,
         }
     }
 

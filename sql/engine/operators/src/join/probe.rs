@@ -13,11 +13,12 @@ use arrow::datatypes::SchemaRef;
 use datafusion::common::{JoinSide, JoinType, Result, internal_err};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_plan::joins::utils::ColumnIndex;
-use datafusion::physical_plan::metrics::Time;
+use datafusion::physical_plan::metrics::{Count, Time};
 use futures::TryStreamExt;
 
 use super::Join;
 use super::build::BuildSide;
+use super::ranges::{Limits, RangeIndex};
 use crate::keys::hashed::MISSING;
 use crate::{build_batch, evaluate, evaluate_condition};
 
@@ -36,6 +37,7 @@ struct Cursor {
     batch: RecordBatch,
     /// The key of each row in the index.
     keys: Vec<u32>,
+    limits: Option<Limits>,
     /// The next row, and how many of its candidates are done.
     row: usize,
     candidate: usize,
@@ -59,6 +61,8 @@ pub(super) struct Prober {
     output: BatchCoalescer,
     batch_rows: usize,
     time: Time,
+    /// The pairs that the filter has tested.
+    tested_pairs: Count,
 }
 
 impl Prober {
@@ -67,7 +71,7 @@ impl Prober {
         side: Arc<BuildSide>,
         partition: usize,
         context: Arc<TaskContext>,
-        time: Time,
+        (time, tested_pairs): (Time, Count),
     ) -> Result<Prober> {
         let batch_rows = context.session_config().batch_size();
         // With an empty build side most joins have no output, so the probe side is not even started.
@@ -79,7 +83,17 @@ impl Prober {
         side.reservation.try_grow(flags)?;
         let output = BatchCoalescer::new(join.schema.clone(), batch_rows)
             .with_biggest_coalesce_batch_size(Some(batch_rows / UNMERGED_FRACTION));
-        Ok(Prober { join, side, phase, cursor: None, matched: vec![false; flags], output, batch_rows, time })
+        Ok(Prober {
+            join,
+            side,
+            phase,
+            cursor: None,
+            matched: vec![false; flags],
+            output,
+            batch_rows,
+            time,
+            tested_pairs,
+        })
     }
 
     pub(super) async fn next_batch(&mut self) -> Result<Option<RecordBatch>> {
@@ -126,7 +140,8 @@ impl Prober {
                 }
             }
         } else {
-            self.cursor = Some(Cursor { batch, keys, row: 0, candidate: 0, has_matched: false });
+            let limits = self.side.ranges.as_ref().and_then(|ranges| ranges.compute_limits(&batch));
+            self.cursor = Some(Cursor { batch, keys, limits, row: 0, candidate: 0, has_matched: false });
         }
         Ok(())
     }
@@ -137,6 +152,7 @@ impl Prober {
         let first = cursor.row;
         let mut pairs = self.list_candidates(&mut cursor);
         if let Some(filter) = self.join.filter.as_ref().filter(|_| !pairs.build.is_empty()) {
+            self.tested_pairs.add(pairs.build.len());
             let copy = Pairs { build: pairs.build.clone(), probe: pairs.probe.clone() };
             let inputs = self.gather(filter.schema(), filter.column_indices(), Some(&cursor.batch), copy)?;
             let passed = evaluate_condition(filter.expression(), &inputs)?;
@@ -185,6 +201,11 @@ impl Prober {
         }
         let mut pairs =
             Pairs { build: Vec::with_capacity(self.batch_rows), probe: Vec::with_capacity(self.batch_rows) };
+        if let Some(ranges) = &self.side.ranges
+            && self.list_in_range(ranges, cursor, &mut pairs).is_some()
+        {
+            return pairs;
+        }
         while let Some(key) = cursor.keys.get(cursor.row) {
             if *key != MISSING {
                 let (rest, room) = (&index.rows(*key)[cursor.candidate..], self.batch_rows - pairs.build.len());
@@ -200,6 +221,24 @@ impl Prober {
             (cursor.row, cursor.candidate) = (cursor.row + 1, 0);
         }
         pairs
+    }
+
+    /// Lists only the pairs that may pass the bounds. None if the batch has no limits.
+    fn list_in_range(&self, ranges: &RangeIndex, cursor: &mut Cursor, pairs: &mut Pairs) -> Option<()> {
+        let limits = cursor.limits.as_ref()?;
+        while let Some(key) = cursor.keys.get(cursor.row) {
+            let span = if *key == MISSING { 0..0 } else { self.side.index.find_span(*key) };
+            for (position, row) in ranges.find_candidates(span.start + cursor.candidate..span.end, limits, cursor.row) {
+                if pairs.build.len() == self.batch_rows {
+                    cursor.candidate = position - span.start;
+                    return Some(());
+                }
+                pairs.build.push(row);
+                pairs.probe.push(cursor.row as u32);
+            }
+            (cursor.row, cursor.candidate) = (cursor.row + 1, 0);
+        }
+        Some(())
     }
 
     /// The last thread to finish gets the build rows that the join emits at the end.

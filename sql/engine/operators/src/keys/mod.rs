@@ -106,6 +106,10 @@ impl KeyTable {
         self.stored.size() + self.index.size() + self.batch.size() + self.codes.array.size() + dense
     }
 
+    pub(crate) fn stored(&self) -> &KeyRows {
+        &self.stored
+    }
+
     pub(crate) fn into_rows(self) -> KeyRows {
         self.stored
     }
