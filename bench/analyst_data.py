@@ -1,8 +1,5 @@
 """Sales of a year, roughly in time order, with keys of 100, 10,000 and 100,000 values."""
 
-import sys
-from pathlib import Path
-
 import made
 import numpy as np  # type: ignore[import-not-found]
 import pyarrow as pa  # type: ignore[import-not-found]
@@ -44,12 +41,5 @@ def generate_chunk(first: int, count: int, rows: int) -> pa.Table:
     return pa.table(columns)
 
 
-def main() -> None:
-    path, rows = Path(sys.argv[1]), int(sys.argv[2])
-    firsts = range(0, rows, made.CHUNK_ROWS)
-    chunks = (generate_chunk(first, min(made.CHUNK_ROWS, rows - first), rows) for first in firsts)
-    made.write(path, generate_chunk(0, 1, rows).schema, chunks)
-
-
 if __name__ == "__main__":
-    main()
+    made.write_chunks(generate_chunk)

@@ -7,7 +7,9 @@ Queries stand in files of this form, one after another:
 
 `by 2` names the output columns, from 1, that the rows are ordered by; `any` says that any rows of the unlimited answer will
 do; without either the answer is compared as a multiset. Rows that tie with the first or the last one of a limited answer may
-be others in each engine: of these the oracle is asked whether its unlimited answer has them."""
+be others in each engine: of these the oracle is asked whether its unlimited answer has them.
+
+After a line such as `-- duckdb:` follows the same query in the dialect of that engine."""
 
 import math
 import re
@@ -15,6 +17,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 
 HEADER = re.compile(r"^-- (\d+)(?: (any)| by ([\d,]+))?: .*$", re.M)
+VARIANT = re.compile(r"^-- ([a-z]+):$", re.M)
 TAIL = re.compile(r"(\sORDER BY (?!.*\bORDER BY\b).*?)?\sLIMIT \d+(\sOFFSET \d+)?\s*$", re.S)
 
 
@@ -25,10 +28,10 @@ class Query:
     keys: list = field(default_factory=list)  # positions from 0
     loose: bool = False
     reference: str = ""  # what the oracle runs for the expected answer, if not the text
+    variants: dict = field(default_factory=dict)  # texts by engine
 
-    @property
-    def unlimited(self):
-        return TAIL.sub("", self.text)
+    def text_for(self, engine):
+        return self.variants.get(engine.name, self.text)
 
 
 def read(path, values):
@@ -37,11 +40,12 @@ def read(path, values):
     heads = list(HEADER.finditer(text))
     found = {}
     for head, end in zip(heads, [h.start() for h in heads[1:]] + [len(text)]):
-        sql = text[head.end():end].strip().rstrip(";")
+        sql = text[head.end():end]
         for name, value in values.items():
             sql = sql.replace("{" + name + "}", str(value))
+        sql, *others = (piece.strip().rstrip(";") for piece in VARIANT.split(sql))
         keys = [int(k) - 1 for k in (head[3] or "").split(",") if k]
-        found[int(head[1])] = Query(int(head[1]), sql, keys, head[2] == "any")
+        found[int(head[1])] = Query(int(head[1]), sql, keys, head[2] == "any", variants=dict(zip(others[::2], others[1::2])))
     return found
 
 
@@ -81,7 +85,7 @@ def ask(oracle, query, rows):
     names = [f"c{i}" for i in range(len(rows[0]))]
     exact = [i for i, v in enumerate(rows[0]) if not isinstance(v, (float, Decimal))][:8]
     one = " AND ".join(f"c{i} IS NOT DISTINCT FROM ?" for i in exact)
-    sql = f"SELECT * FROM ({query.unlimited}) AS f({', '.join(names)}) WHERE " + " OR ".join(f"({one})" for _ in rows)
+    sql = f"SELECT * FROM ({TAIL.sub('', query.text_for(oracle))}) AS f({', '.join(names)}) WHERE " + " OR ".join(f"({one})" for _ in rows)
     return oracle.rows(sql, [row[i] for row in rows for i in exact])
 
 

@@ -1,4 +1,4 @@
-"""ClickHouse as a peer of the web benchmark: chDB in process, with a MergeTree table."""
+"""ClickHouse as a peer: chDB in process, with a MergeTree table."""
 
 import json
 import re
@@ -7,7 +7,6 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
-import web_data
 from common import MEMORY_GIB, THREADS
 from dataset import Dataset
 
@@ -31,13 +30,20 @@ def open_session(folder: Path) -> Any:
     return session
 
 
-def load_hits(folder: Path, file: Path) -> None:
-    columns = ", ".join(f"{name} {TYPES[type_]}" for name, type_ in web_data.COLUMNS.items())
+def build_schema(table: str, columns: dict[str, str], order: str) -> str:
+    """`columns` has PostgreSQL's types."""
+    definitions = ", ".join(f"{name} {TYPES[type_]}" for name, type_ in columns.items())
+    return f"CREATE TABLE {table} ({definitions}) ENGINE = MergeTree ORDER BY ({order})"
+
+
+def load_table(folder: Path, dataset: Dataset) -> None:
+    [(table, file)] = dataset.tables.items()
     session = open_session(folder)
-    session.query("CREATE DATABASE web")
-    session.query(f"CREATE TABLE web.hits ({columns}) ENGINE = MergeTree ORDER BY ({web_data.SORT_KEY})")
-    session.query(f"INSERT INTO web.hits SELECT * FROM file('{file}') SETTINGS max_memory_usage = 0")
-    session.query("OPTIMIZE TABLE web.hits FINAL SETTINGS max_memory_usage = 0")
+    session.query(f"CREATE DATABASE {dataset.name}")
+    session.query(f"USE {dataset.name}")
+    session.query(dataset.clickhouse_schema)
+    session.query(f"INSERT INTO {table} SELECT * FROM file('{file}') SETTINGS max_memory_usage = 0")
+    session.query(f"OPTIMIZE TABLE {table} FINAL SETTINGS max_memory_usage = 0")
     session.close()
 
 
@@ -47,10 +53,10 @@ def translate(sql: str) -> str:
 
 
 def open_chdb(dataset: Dataset) -> Callable[[str], list[list[Any]]]:
-    """Returns a function that runs queries on chDB's copy of the hits."""
-    folder = dataset.load_copy(f"chdb-{version('chdb')}", lambda empty: load_hits(empty, dataset.tables["hits"]))
+    """Returns a function that runs queries on chDB's copy of the data set."""
+    folder = dataset.load_copy(f"chdb-{version('chdb')}", lambda empty: load_table(empty, dataset))
     session = open_session(folder)
-    session.query("USE web")
+    session.query(f"USE {dataset.name}")
 
     def run_query(sql: str) -> list[list[Any]]:
         lines = session.query(translate(sql), "JSONCompactEachRow").bytes().splitlines()

@@ -15,6 +15,8 @@ class Dataset:
     schema: str
     tables: dict[str, Path]
     queries: dict[int, Query]
+    # One CREATE TABLE, if chDB is a peer.
+    clickhouse_schema: str = ""
 
     def load_copy(self, engine: str, load: Callable[[Path], None], reuse: bool = True) -> Path:
         """Returns the folder with an engine's copy. Unless it is cached, `load` fills an empty folder first."""

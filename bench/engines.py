@@ -284,10 +284,10 @@ def check(engines, queries):
     *others, oracle = engines
     wrong = {e.name: [] for e in others}
     for number, query in queries.items():
-        wanted = oracle.rows(query.reference or query.text)
+        wanted = oracle.rows(query.reference or query.text_for(oracle))
         for engine in others:
             try:
-                right = answers.right(query, engine.rows(query.text), wanted, oracle)
+                right = answers.right(query, engine.rows(query.text_for(engine)), wanted, oracle)
             except Exception as error:
                 print(f"q{number} {engine.name}: {error}", file=sys.stderr)
                 right = False
@@ -310,7 +310,7 @@ def measure(engines, queries):
         for query in queries.values():
             turn = (number + query.number) % len(engines)
             for engine in engines[turn:] + engines[:turn]:
-                times[engine.name][query.number] = engine.best(query.text)
+                times[engine.name][query.number] = engine.best(query.text_for(engine))
         totals = ", ".join(f"{name} {sum(t.values()):.3f} s" for name, t in times.items())
         print(f"round {number + 1}: {totals}; {load()}", flush=True)
         rounds.append(times)
@@ -359,7 +359,7 @@ def measure_first_runs(dataset, directory, queries):
         for start in (lambda: Sightline(directory), lambda: start_peer("duckdb", dataset)):
             engine = start()
             try:
-                times.append({n: seconds(lambda: engine.rows(query.text)) for n, query in queries.items()})
+                times.append({n: seconds(lambda: engine.rows(query.text_for(engine))) for n, query in queries.items()})
             finally:
                 engine.stop()
         ours, theirs = (sum(t.values()) for t in times)
@@ -432,3 +432,9 @@ def run(dataset, peers, first_runs=False):
 def verdict(what, ratio, goal, at_least=False):
     met = ratio >= goal if at_least else ratio <= goal
     print(f"limit {what}: {'at least' if at_least else 'at most'} {goal:g} times; it is {ratio:.2f}: {'met' if met else 'MISSED'}", flush=True)
+
+
+def judge_totals(ratios, goals):
+    """A verdict for each peer that took part."""
+    for peer, ratio in ratios["total"].items():
+        verdict(f"total to {peer}", ratio, goals[peer])

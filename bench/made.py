@@ -4,6 +4,7 @@ seen; words are made of syllables and characters. Nothing here depends on the ma
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
@@ -97,3 +98,10 @@ def generated(path, module):
         subprocess.run([sys.executable, module, path, rows], check=True)
     print(f"{path.name}: {path.stat().st_size / 1e6:.0f} MB; {shutil.disk_usage(path.parent).free >> 30} GiB free", flush=True)
     return path
+
+
+def write_chunks(generate_chunk):
+    """The main function of a module for `generated`. `generate_chunk` takes the first row, a count, and the number of all rows."""
+    path, rows = Path(sys.argv[1]), int(sys.argv[2])
+    chunks = (generate_chunk(first, min(CHUNK_ROWS, rows - first), rows) for first in range(0, rows, CHUNK_ROWS))
+    write(path, generate_chunk(0, 1, rows).schema, chunks)

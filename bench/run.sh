@@ -14,10 +14,11 @@ case ${1:-} in
 http) script=http_api ;;
 tpch | groups | analyst | collation | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
 ingest | dml | foreign_keys | disk | fresh | connect | point | dashboard | application | ageing | catalog | watch | cluster | campaign | encryption | erasure) ;;
+periods | ranges | functions) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
 sources) packages+=(confluent-kafka) ;;
-web | funnel) packages+=(chdb) ;;
+web | funnel | documents | logs) packages+=(chdb) ;;
 console) packages+=(playwright) ;;
 # The last kaleido that brings its own browser.
 chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
@@ -29,6 +30,11 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'groups  groups by a few small keys over 20 million rows, beside DuckDB; all answers are compared'
     echo 'analyst windows, sorts and costly aggregates over 10 million rows, beside DuckDB; all answers are compared'
     echo 'series  time series of 1,000 hosts: 14 queries beside DuckDB; the accuracy of forecasts and anomalies; or name the parts'
+    echo 'documents paths of nested and of flat JSON documents, beside chDB and DuckDB; or name the parts'
+    echo 'logs    searches, counts and extractions over 2 million log lines, beside chDB and DuckDB'
+    echo 'periods reports by calendar periods and an export beside DuckDB, and the refresh of a rollup; or name the parts'
+    echo 'ranges  joins on BETWEEN and other inequalities, beside PostgreSQL 15'
+    echo 'functions scalar functions over a million rows, one by one, beside DuckDB'
     echo 'funnel  funnels over 100 million events of a million users, beside chDB; all answers are compared'
     echo 'optimize OPTIMIZE TABLE of rows loaded in key order and in time order, beside the time of loading them; or name the parts'
     echo 'checksums the share of the CPU time of first runs that goes into checking parts'

@@ -2,6 +2,7 @@
 the same rows as plain Parquet, chDB's MergeTree and DuckDB's own table, all in process. All answers are compared with DuckDB's."""
 
 import answers
+import clickhouse
 import engines
 import web_data
 from common import CACHE, HERE, SCALE
@@ -18,7 +19,8 @@ def queries():
 
 
 def generate_dataset():
-    return Dataset("web", web_data.CREATE, {"hits": generated(FILE, HERE / "web_data.py")}, queries())
+    clickhouse_schema = clickhouse.build_schema("hits", web_data.COLUMNS, web_data.SORT_KEY)
+    return Dataset("web", web_data.CREATE, {"hits": generated(FILE, HERE / "web_data.py")}, queries(), clickhouse_schema)
 
 
 def main():
