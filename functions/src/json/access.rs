@@ -63,16 +63,9 @@ fn by_position<'a>(call: &'a Call) -> impl Fn(usize, &'a str) -> Found<'a> {
     move |row, text| Ok(walk::find_item(text, positions.value(row).into()))
 }
 
-/// The scalars of `jsonb` stand for arrays of one item.
 fn by_jsonb_position<'a>(call: &'a Call) -> impl Fn(usize, &'a str) -> Found<'a> {
     let positions = call.primitive::<Int32Type>(1);
-    move |row, text| {
-        let (text, position) = (text.trim_ascii(), positions.value(row));
-        Ok(match text.starts_with(['{', '[']) {
-            true => walk::find_item(text, position.into()),
-            false => matches!(position, 0 | -1).then_some(text),
-        })
-    }
+    move |row, text| Ok(walk::find_jsonb_item(text.trim_ascii(), positions.value(row)))
 }
 
 /// By a path that is given as an array.

@@ -7,6 +7,7 @@ mod access;
 mod assign;
 mod change;
 mod contains;
+mod extraction;
 pub(crate) mod path;
 mod scan;
 mod sets;
@@ -22,6 +23,7 @@ pub use sightline_types::json::{check, normalized};
 use sightline_types::json::{lexer, number, value};
 
 pub use self::assign::with_member;
+pub use self::extraction::{Extraction, LeafTest};
 pub(crate) use self::sets::SETS;
 use self::walk::Keys::{Repeated, Unique};
 use crate::udf::Type::{self, Bool, Int4, Json, Jsonb, Text, TextArray, TextArrays};

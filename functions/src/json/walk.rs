@@ -139,6 +139,15 @@ pub(super) fn find_item(text: &str, position: i64) -> Option<&str> {
     list_items(text)?.nth(usize::try_from(from_start).ok()?)
 }
 
+/// As [`find_item`], where a scalar stands for an array of one item.
+pub(super) fn find_jsonb_item(text: &str, position: i32) -> Option<&str> {
+    if text.starts_with(['{', '[']) {
+        find_item(text, position.into())
+    } else {
+        matches!(position, 0 | -1).then_some(text)
+    }
+}
+
 /// The value at the end of a path of keys and positions.
 ///
 /// # Errors

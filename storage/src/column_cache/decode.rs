@@ -1,5 +1,7 @@
 //! Decodes one column of a part, a row group at a time, on threads that may block.
 
+use std::collections::VecDeque;
+
 use arrow::array::{Array, ArrayRef, BooleanArray};
 use arrow::compute::filter;
 use arrow::datatypes::DataType;
@@ -7,16 +9,19 @@ use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ParquetRecordBatchReader
 use sightline_parts::stats::{chunk_bounds, has_order};
 use sightline_types::codec::float::normalize_nans;
 
-use super::chunks::{CHUNK_ROWS, Zones, chunks};
+use super::chunks::{CHUNK_ROWS, Chunk, Zones, chunks};
+use super::derived::{Derivation, Wanted};
 use super::intern::intern;
 use super::values::Values;
-use crate::catalog::ColumnDef;
 use crate::error::{Error, Result};
 use crate::kv::damaged;
 use crate::table::memory::{detached, held_by};
 use crate::table::read::{column_reader, wrong};
 use crate::table::stored::{converted, missing_value, repeated};
 use crate::table::{PartMeta, PartStore};
+
+/// Deriving takes much longer than reading, and the shares of a scan wait for it. So this many row groups overlap.
+const DERIVING_TASKS: usize = 2;
 
 /// The chunks of a column, and what is known of each.
 pub(super) struct Decoded {
@@ -26,13 +31,25 @@ pub(super) struct Decoded {
 }
 
 /// One chunk.
+#[derive(Clone)]
 struct Piece {
     values: Values,
     nulls: u64,
     bounds: Option<ArrayRef>,
 }
 
-/// Decodes a column in its present type. `take` is asked for the memory of each row group; when it refuses, there is no result.
+/// Turns the chunks of one row group into the pieces of one wanted column.
+#[derive(Clone)]
+struct Encoder {
+    derive: Option<Derivation>,
+    is_ordered: bool,
+    /// Chunks of text wait for the end of the row group, so that they can share a dictionary.
+    texts: Vec<ArrayRef>,
+    pieces: Vec<Piece>,
+}
+
+/// Decodes columns that have the same stored column, in one pass over it. `take` is asked for the memory of each row group of
+/// each column, with its position in `wanted`. When it refuses, there is no result.
 ///
 /// # Errors
 /// 58030 from the store; XX001 if the part is damaged.
@@ -40,64 +57,108 @@ pub(super) async fn decode(
     store: &PartStore,
     part: &PartMeta,
     footer: &ArrowReaderMetadata,
-    column: &ColumnDef,
-    mut take: impl FnMut(u64) -> bool,
-) -> Result<Option<Decoded>> {
-    let (wanted, ordered) = (chunks(&part.row_groups), has_order(&column.ty));
-    let mut pieces = Vec::with_capacity(wanted.len());
+    wanted: &[Wanted<'_>],
+    mut take: impl FnMut(usize, u64) -> bool,
+) -> Result<Option<Vec<Decoded>>> {
+    let Some(column) = wanted.first().map(|first| first.stored) else { return Ok(Some(Vec::new())) };
+    let (chunks, encoders) = (chunks(&part.row_groups), wanted.iter().map(Encoder::new).collect::<Vec<_>>());
+    let mut columns = vec![Vec::new(); wanted.len()];
     if part.columns.iter().any(|stats| stats.column == column.id) {
         let mut reader = column_reader(store, part, footer, &column.stored_name, CHUNK_ROWS)?;
-        while let Some(row_group) = reader.next_row_group().await.map_err(|e| wrong(&part.path, e))? {
-            let ty = column.ty.arrow();
-            let decoded = tokio::task::spawn_blocking(move || decode_row_group(row_group, &ty, ordered)).await;
-            let decoded = decoded.map_err(|e| Error::internal("decoding of a part failed").source(e))??;
-            if !take(held_by(&decoded.iter().flat_map(|piece| piece.values.arrays()).collect::<Vec<_>>())) {
-                return Ok(None);
+        let tasks_max = if wanted.iter().any(|wanted| wanted.derived.is_some()) { DERIVING_TASKS } else { 1 };
+        let mut tasks = VecDeque::new();
+        loop {
+            while tasks.len() < tasks_max
+                && let Some(row_group) = reader.next_row_group().await.map_err(|e| wrong(&part.path, e))?
+            {
+                let (ty, encoders) = (column.ty.arrow(), encoders.clone());
+                tasks.push_back(tokio::task::spawn_blocking(move || decode_row_group(row_group, &ty, encoders)));
             }
-            pieces.extend(decoded);
+            let Some(task) = tasks.pop_front() else { break };
+            let decoded = task.await.map_err(|e| Error::internal("decoding of a part failed").source(e))??;
+            for (position, pieces) in decoded.into_iter().enumerate() {
+                if !take(position, held_by(&pieces.iter().flat_map(|piece| piece.values.arrays()).collect::<Vec<_>>()))
+                {
+                    return Ok(None);
+                }
+                columns[position].extend(pieces);
+            }
         }
     } else {
         // The part is older than the column: all chunks are slices of one.
-        let value = missing_value(column)?;
-        let all = repeated(&value, CHUNK_ROWS)?;
-        if !take(held_by(std::slice::from_ref(&all))) {
-            return Ok(None);
+        for (position, encoder) in encoders.iter().enumerate() {
+            let value = encoder.compute(&missing_value(column)?)?;
+            let all = repeated(&value, CHUNK_ROWS)?;
+            if !take(position, held_by(std::slice::from_ref(&all))) {
+                return Ok(None);
+            }
+            let bounds = if encoder.is_ordered { chunk_bounds(&value)? } else { None };
+            columns[position].extend(chunks.iter().map(|chunk| {
+                let values = all.slice(0, chunk.rows);
+                Piece { nulls: values.null_count() as u64, values: Values::Plain(values), bounds: bounds.clone() }
+            }));
         }
-        let bounds = if ordered { chunk_bounds(&value)? } else { None };
-        pieces.extend(wanted.iter().map(|chunk| {
-            let values = all.slice(0, chunk.rows);
-            Piece { nulls: values.null_count() as u64, values: Values::Plain(values), bounds: bounds.clone() }
-        }));
     }
-    if !pieces.iter().map(|piece| piece.values.len()).eq(wanted.iter().map(|chunk| chunk.rows)) {
+    columns.into_iter().map(|pieces| assemble_column(pieces, &chunks, part)).collect::<Result<_>>().map(Some)
+}
+
+fn assemble_column(pieces: Vec<Piece>, chunks: &[Chunk], part: &PartMeta) -> Result<Decoded> {
+    if !pieces.iter().map(|piece| piece.values.len()).eq(chunks.iter().map(|chunk| chunk.rows)) {
         return Err(damaged(&format!("part {}", part.path)));
     }
     let zones = Zones::new(&pieces.iter().map(|piece| piece.bounds.as_ref()).collect::<Vec<_>>())?;
     let (chunks, nulls) = pieces.into_iter().map(|piece| (piece.values, piece.nulls)).unzip();
-    Ok(Some(Decoded { chunks, nulls, zones }))
+    Ok(Decoded { chunks, nulls, zones })
 }
 
-fn decode_row_group(row_group: ParquetRecordBatchReader, ty: &DataType, ordered: bool) -> Result<Vec<Piece>> {
-    let (mut pieces, mut texts) = (Vec::new(), Vec::new());
+fn decode_row_group(
+    row_group: ParquetRecordBatchReader,
+    ty: &DataType,
+    mut encoders: Vec<Encoder>,
+) -> Result<Vec<Vec<Piece>>> {
     for batch in row_group {
-        let array = normalize_nans(converted(batch?.column(0), ty)?);
-        if *ty == DataType::Utf8View {
-            texts.push(array);
-            continue;
+        let stored = normalize_nans(converted(batch?.column(0), ty)?);
+        encoders.iter_mut().try_for_each(|encoder| encoder.push(&stored))?;
+    }
+    encoders.into_iter().map(Encoder::finish).collect()
+}
+
+impl Encoder {
+    fn new(wanted: &Wanted<'_>) -> Encoder {
+        let derive = wanted.derived.map(|derived| derived.derive.clone());
+        Encoder { derive, is_ordered: has_order(wanted.ty()), texts: Vec::new(), pieces: Vec::new() }
+    }
+
+    fn compute(&self, stored: &ArrayRef) -> Result<ArrayRef> {
+        self.derive.as_ref().map_or_else(|| Ok(stored.clone()), |derive| derive(stored))
+    }
+
+    fn push(&mut self, stored: &ArrayRef) -> Result<()> {
+        let array = self.compute(stored)?;
+        if *array.data_type() == DataType::Utf8View {
+            self.texts.push(array);
+            return Ok(());
         }
-        let nulls = array.null_count() as u64;
-        let values = match Values::narrow(array) {
-            Values::Plain(array) => Values::Plain(detached(vec![array]).remove(0)),
-            narrow => narrow,
-        };
-        let bounds = if ordered { find_bounds(&values)? } else { None };
-        pieces.push(Piece { values, nulls, bounds });
+        let nulls = array.null_count();
+        match Values::narrow(array) {
+            Values::Plain(array) => self.add_piece(Values::Plain(detached(vec![array]).remove(0)), nulls),
+            narrow => self.add_piece(narrow, nulls),
+        }
     }
-    for (values, text) in intern(&texts)?.into_iter().zip(&texts) {
-        let bounds = if ordered { find_bounds(&values)? } else { None };
-        pieces.push(Piece { values, nulls: text.null_count() as u64, bounds });
+
+    fn add_piece(&mut self, values: Values, nulls: usize) -> Result<()> {
+        let bounds = if self.is_ordered { find_bounds(&values)? } else { None };
+        self.pieces.push(Piece { values, nulls: nulls as u64, bounds });
+        Ok(())
     }
-    Ok(pieces)
+
+    fn finish(mut self) -> Result<Vec<Piece>> {
+        let texts = std::mem::take(&mut self.texts);
+        for (values, text) in intern(&texts)?.into_iter().zip(&texts) {
+            self.add_piece(values, text.null_count())?;
+        }
+        Ok(self.pieces)
+    }
 }
 
 /// The least and the greatest value, computed on the compact form.

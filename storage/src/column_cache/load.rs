@@ -7,9 +7,9 @@ use std::time::Instant;
 use sightline_macros::boxed;
 use tokio::sync::OwnedSemaphorePermit;
 
+use super::derived::{DerivedColumn, Wanted};
 use super::{ColumnCache, EncodedColumn};
 use crate::catalog::TableDef;
-use crate::ids::ColumnId;
 use crate::parts::Part;
 
 /// The exclusive right to decode columns of one part. Dropping it gives the right up.
@@ -17,9 +17,10 @@ use crate::parts::Part;
 pub struct Load {
     cache: Arc<ColumnCache>,
     def: Arc<TableDef>,
+    derived: Vec<DerivedColumn>,
     part: Arc<Part>,
     positions: Vec<usize>,
-    missing: Vec<ColumnId>,
+    missing: Vec<usize>,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -27,24 +28,36 @@ impl ColumnCache {
     /// Claims the columns at these positions of `def` that are not in memory, and counts a use of all. `None`, without a use, if
     /// none is missing, if they would push out others, or if the part is being decoded already.
     pub fn claim(self: &Arc<Self>, def: &Arc<TableDef>, part: &Arc<Part>, positions: &[usize]) -> Option<Load> {
-        let missing = part.columns.missing(def, positions);
+        self.claim_derived(def, &[], part, positions)
+    }
+
+    /// As [`claim`](ColumnCache::claim), for a table with derived columns.
+    pub fn claim_derived(
+        self: &Arc<Self>,
+        def: &Arc<TableDef>,
+        derived: &[DerivedColumn],
+        part: &Arc<Part>,
+        positions: &[usize],
+    ) -> Option<Load> {
+        let missing = part.columns.list_missing(def, derived, positions);
         if missing.is_empty() || self.limit == 0 || self.is_pressed() {
             return None;
         }
         let now = Instant::now();
-        if self.over(part.columns.known(&missing, part.meta.rows, now).iter().map(|(_, bytes)| bytes).sum()) > 0 {
+        let known = part.columns.known(&Wanted::list(def, derived, &missing), part.meta.rows, now);
+        if self.over(known.iter().map(|(_, bytes)| bytes).sum()) > 0 {
             return None;
         }
         let _permit = self.loads.clone().try_acquire_owned().ok()?;
         if !part.columns.begin() {
             return None;
         }
-        part.columns.use_all(def, positions, now);
+        part.columns.use_all(def, derived, positions, now);
         self.misses.fetch_add(1, Ordering::Relaxed);
-        let missing = missing.iter().map(|column| column.id).collect();
         Some(Load {
             cache: self.clone(),
             def: def.clone(),
+            derived: derived.to_vec(),
             part: part.clone(),
             positions: positions.to_vec(),
             missing,
@@ -58,10 +71,11 @@ impl Load {
     /// the caller then reads Parquet, which reports any error.
     #[boxed]
     pub async fn run(self) -> Option<Vec<Arc<EncodedColumn>>> {
-        if let Err(e) = self.cache.decode(&self.def, &self.part, &self.missing).await {
+        let missing = Wanted::list(&self.def, &self.derived, &self.missing);
+        if let Err(e) = self.cache.decode_columns(&self.part, missing).await {
             tracing::debug!(part = self.part.meta.path, error = %e, "could not decode columns");
         }
-        self.cache.peek_encoded(&self.def, &self.part, &self.positions)
+        self.cache.peek_derived(&self.def, &self.derived, &self.part, &self.positions)
     }
 }
 

@@ -12,6 +12,7 @@
 
 pub mod chunks;
 mod decode;
+mod derived;
 mod heat;
 mod intern;
 mod load;
@@ -35,6 +36,8 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 
 pub use self::chunks::{CHUNK_ROWS, Chunk, Zones};
 use self::decode::{Decoded, decode};
+pub use self::derived::{Derivation, DerivedColumn};
+use self::derived::{Key, Wanted};
 use self::heat::{Heat, WARM};
 pub use self::load::Load;
 pub use self::plain::Column;
@@ -58,6 +61,8 @@ const VALUE_BYTES: usize = 8;
 const REST: Duration = Duration::from_secs(5);
 /// Memory is given up in pieces of at least one part in so many of the limit: statements ask in small steps.
 const GIVEN_FRACTION: u64 = 16;
+/// Queries may ask for any number of derived columns. A part remembers the uses of so many that are not in memory.
+const DERIVED_SLOTS_MAX: usize = 256;
 
 /// The decoded columns of a node.
 #[derive(Debug)]
@@ -88,8 +93,9 @@ pub struct ColumnCounts {
 #[derive(Debug)]
 pub(crate) struct Wish {
     def: Arc<TableDef>,
+    derived: Vec<DerivedColumn>,
     part: Arc<Part>,
-    columns: Vec<ColumnId>,
+    positions: Vec<usize>,
 }
 
 /// One column of a part, as the cache stores it.
@@ -133,7 +139,7 @@ pub(crate) struct PartColumns(Mutex<Slots>);
 
 #[derive(Debug, Default)]
 struct Slots {
-    by_column: BTreeMap<ColumnId, Slot>,
+    by_column: BTreeMap<Key, Slot>,
     /// Some are being decoded, or wait for it.
     busy: bool,
     /// The part has left the manifest: it is not worth any memory.
@@ -151,15 +157,15 @@ struct Slot {
 /// An answer of [`PartColumns::use_all`].
 enum Found {
     All(Vec<Arc<EncodedColumn>>),
-    /// Those that are worth to be decoded for the next time; none if that is not so of all that are missing.
-    Not(Vec<ColumnId>),
+    /// The positions of those that are worth to be decoded for the next time; none if that is not so of all that are missing.
+    Not(Vec<usize>),
 }
 
 /// A column that may go.
 struct Candidate {
     heat: f64,
     part: Arc<PartColumns>,
-    column: ColumnId,
+    column: Key,
     bytes: u64,
 }
 
@@ -196,18 +202,29 @@ impl ColumnCache {
         part: &Arc<Part>,
         positions: &[usize],
     ) -> Option<Vec<Arc<EncodedColumn>>> {
+        self.find_derived(def, &[], part, positions)
+    }
+
+    /// As [`find_encoded`](ColumnCache::find_encoded), for a table with derived columns.
+    pub fn find_derived(
+        &self,
+        def: &Arc<TableDef>,
+        derived: &[DerivedColumn],
+        part: &Arc<Part>,
+        positions: &[usize],
+    ) -> Option<Vec<Arc<EncodedColumn>>> {
         if self.limit == 0 {
             return None;
         }
-        match part.columns.use_all(def, positions, Instant::now()) {
+        match part.columns.use_all(def, derived, positions, Instant::now()) {
             Found::All(columns) => {
                 self.hits.fetch_add(1, Ordering::Relaxed);
                 Some(columns)
             }
-            Found::Not(columns) => {
+            Found::Not(positions) => {
                 self.misses.fetch_add(1, Ordering::Relaxed);
-                if !columns.is_empty() {
-                    self.wish(Wish { def: def.clone(), part: part.clone(), columns });
+                if !positions.is_empty() {
+                    self.wish(Wish { def: def.clone(), derived: derived.to_vec(), part: part.clone(), positions });
                 }
                 None
             }
@@ -216,7 +233,19 @@ impl ColumnCache {
 
     /// As [`find_encoded`](ColumnCache::find_encoded), but does not count as a use.
     pub fn peek_encoded(&self, def: &TableDef, part: &Part, positions: &[usize]) -> Option<Vec<Arc<EncodedColumn>>> {
-        part.columns.all(def, positions)
+        self.peek_derived(def, &[], part, positions)
+    }
+
+    /// As [`find_derived`](ColumnCache::find_derived), but does not count as a use.
+    pub fn peek_derived(
+        &self,
+        def: &TableDef,
+        derived: &[DerivedColumn],
+        part: &Part,
+        positions: &[usize],
+    ) -> Option<Vec<Arc<EncodedColumn>>> {
+        let slots = part.columns.0.lock();
+        positions.iter().map(|position| slots.find(Wanted::find(def, derived, *position)?).cloned()).collect()
     }
 
     /// How often parts were read from memory, and how often from Parquet.
@@ -241,8 +270,8 @@ impl ColumnCache {
 
     /// Decodes what is wished for, as long as the node runs.
     pub(crate) async fn run(self: Arc<Self>, mut wished: Receiver<Wish>) {
-        while let Some(Wish { def, part, columns }) = wished.recv().await {
-            if let Err(e) = self.decode(&def, &part, &columns).await {
+        while let Some(Wish { def, derived, part, positions }) = wished.recv().await {
+            if let Err(e) = self.decode_columns(&part, Wanted::list(&def, &derived, &positions)).await {
                 // A query that reads the part says what is wrong with it.
                 tracing::debug!(part = part.meta.path, error = %e, "could not decode columns");
             }
@@ -256,30 +285,39 @@ impl ColumnCache {
     /// 58030 from the store; XX001 if the part is damaged.
     #[boxed]
     pub async fn decode(&self, def: &TableDef, part: &Part, columns: &[ColumnId]) -> Result<bool> {
-        let columns = columns.iter().filter_map(|id| def.column_by_id(*id)).collect::<Vec<_>>();
-        let known = part.columns.known(&columns, part.meta.rows, Instant::now());
+        self.decode_columns(part, columns.iter().filter_map(|id| def.column_by_id(*id)).map(Wanted::of).collect()).await
+    }
+
+    #[boxed]
+    async fn decode_columns(&self, part: &Part, mut columns: Vec<Wanted<'_>>) -> Result<bool> {
+        let now = Instant::now();
+        let known = part.columns.known(&columns, part.meta.rows, now);
         let coldest = known.iter().map(|(heat, _)| *heat).fold(f64::INFINITY, f64::min);
         if !self.has_room(known.iter().map(|(_, bytes)| bytes).sum(), coldest) {
             return Ok(false);
         }
         let footer = read_footer(&self.store, &part.meta).await?;
-        for (column, (heat, _)) in columns.into_iter().zip(known) {
+        columns.sort_by_key(|column| column.stored.id);
+        let groups = columns.chunk_by(|a, b| a.stored.id == b.stored.id).collect::<Vec<_>>();
+        for group in groups {
             if self.is_pressed() {
                 return Ok(false);
             }
-            let (mut held, mut asked) = (Vec::new(), 0);
-            let take = |bytes| {
-                asked += bytes;
-                self.take(bytes, heat).map(|hold| held.push(hold)).is_some()
+            let known = part.columns.known(group, part.meta.rows, now);
+            let (mut held, mut asked) = (Vec::from_iter(group.iter().map(|_| Vec::new())), vec![0; group.len()]);
+            let take = |position: usize, bytes| {
+                asked[position] += bytes;
+                self.take(bytes, known[position].0).map(|hold| held[position].push(hold)).is_some()
             };
-            let decoded = decode(&self.store, &part.meta, &footer, column, take).await?;
-            let Some(Decoded { chunks, nulls, zones }) = decoded else {
-                // So much it takes at least: the next time this is known before.
-                part.columns.remember(column.id, asked);
+            let Some(decoded) = decode(&self.store, &part.meta, &footer, group, take).await? else {
+                // So much they take at least: the next time this is known before.
+                group.iter().zip(asked).for_each(|(column, bytes)| part.columns.remember(column.key(), bytes));
                 return Ok(false);
             };
-            let (missing, coded) = (column.missing.clone(), vec![OnceLock::new(); chunks.len()]);
-            part.columns.keep(column.id, Arc::new(EncodedColumn { chunks, nulls, zones, coded, missing, held }));
+            for ((column, Decoded { chunks, nulls, zones }), held) in group.iter().zip(decoded).zip(held) {
+                let (missing, coded) = (column.stored.missing.clone(), vec![OnceLock::new(); chunks.len()]);
+                part.columns.keep(column.key(), Arc::new(EncodedColumn { chunks, nulls, zones, coded, missing, held }));
+            }
             self.list(&part.columns);
         }
         Ok(true)
@@ -324,7 +362,7 @@ impl ColumnCache {
                     break;
                 }
                 gone += candidate.bytes;
-                candidate.part.forget(candidate.column);
+                candidate.part.forget(&candidate.column);
             }
         }
         enough
@@ -356,20 +394,38 @@ impl Spare for ColumnCache {
     }
 }
 
+impl Slots {
+    fn find(&self, wanted: Wanted<'_>) -> Option<&Arc<EncodedColumn>> {
+        self.by_column.get(&wanted.key())?.column.as_ref().filter(|column| column.is_of(wanted))
+    }
+
+    fn find_or_add(&mut self, key: Key) -> &mut Slot {
+        let is_idle = |key: &Key, slot: &Slot| key.derivation.is_some() && slot.column.is_none();
+        if key.derivation.is_some()
+            && !self.by_column.contains_key(&key)
+            && self.by_column.iter().filter(|(key, slot)| is_idle(key, slot)).count() >= DERIVED_SLOTS_MAX
+        {
+            self.by_column.retain(|key, slot| !is_idle(key, slot));
+        }
+        self.by_column.entry(key).or_default()
+    }
+}
+
 impl PartColumns {
-    fn use_all(&self, def: &TableDef, positions: &[usize], now: Instant) -> Found {
+    fn use_all(&self, def: &TableDef, derived: &[DerivedColumn], positions: &[usize], now: Instant) -> Found {
         let mut slots = self.0.lock();
         if slots.removed {
             return Found::Not(Vec::new());
         }
         let (mut columns, mut missing, mut warm) = (Vec::with_capacity(positions.len()), Vec::new(), true);
-        for column in positions.iter().filter_map(|p| def.columns.get(*p)) {
-            let slot = slots.by_column.entry(column.id).or_default();
+        for position in positions {
+            let Some(wanted) = Wanted::find(def, derived, *position) else { continue };
+            let slot = slots.find_or_add(wanted.key());
             slot.heat.add(now);
-            match slot.column.as_ref().filter(|c| c.is_of(column)) {
+            match slot.column.as_ref().filter(|c| c.is_of(wanted)) {
                 Some(decoded) => columns.push(decoded.clone()),
                 None => {
-                    missing.push(column.id);
+                    missing.push(*position);
                     warm &= slot.heat.at(now) >= WARM;
                 }
             }
@@ -380,33 +436,20 @@ impl PartColumns {
         Found::Not(if warm { missing } else { Vec::new() })
     }
 
-    fn all(&self, def: &TableDef, positions: &[usize]) -> Option<Vec<Arc<EncodedColumn>>> {
-        let slots = self.0.lock();
-        let decoded = |position: &usize| {
-            let column = def.columns.get(*position)?;
-            let decoded = slots.by_column.get(&column.id)?.column.as_ref()?;
-            decoded.is_of(column).then(|| decoded.clone())
-        };
-        positions.iter().map(decoded).collect()
-    }
-
     /// One value, as an array of one row, if the column is in memory. It counts as no use: for single rows alone a whole column
     /// is not worth its memory.
     pub(crate) fn value(&self, column: &ColumnDef, row_groups: &[u64], position: u64) -> Option<ArrayRef> {
-        let decoded = self.0.lock().by_column.get(&column.id)?.column.clone()?;
+        let decoded = self.0.lock().find(Wanted::of(column))?.clone();
         let (chunk, row) = chunks::place(row_groups, position)?;
-        let values = decoded.chunks.get(chunk).filter(|_| decoded.is_of(column))?;
+        let values = decoded.chunks.get(chunk)?;
         (row < values.len()).then(|| values.slice(row, 1))?.to_array().ok()
     }
 
-    /// The columns at these positions that are not in memory; none if the part has left the manifest.
-    fn missing<'a>(&self, def: &'a TableDef, positions: &[usize]) -> Vec<&'a ColumnDef> {
+    /// Those of the positions whose columns are not in memory; none if the part has left the manifest.
+    fn list_missing(&self, def: &TableDef, derived: &[DerivedColumn], positions: &[usize]) -> Vec<usize> {
         let slots = self.0.lock();
-        let is_missing = |column: &&ColumnDef| {
-            let decoded = slots.by_column.get(&column.id).and_then(|slot| slot.column.as_ref());
-            !slots.removed && !decoded.is_some_and(|c| c.is_of(column))
-        };
-        positions.iter().filter_map(|position| def.columns.get(*position)).filter(is_missing).collect()
+        let is_missing = |wanted| !slots.removed && slots.find(wanted).is_none();
+        positions.iter().copied().filter(|at| Wanted::find(def, derived, *at).is_some_and(is_missing)).collect()
     }
 
     /// False if somebody else has begun.
@@ -419,32 +462,32 @@ impl PartColumns {
     }
 
     /// How much columns are used, and about how many bytes each takes.
-    fn known(&self, columns: &[&ColumnDef], rows: u64, now: Instant) -> Vec<(f64, u64)> {
+    fn known(&self, columns: &[Wanted<'_>], rows: u64, now: Instant) -> Vec<(f64, u64)> {
         let slots = self.0.lock();
-        let known = |column: &&ColumnDef| {
-            let width = column.ty.arrow().primitive_width().map_or(VALUE_BYTES, |w| w.min(VALUE_BYTES)) as u64;
-            let slot = slots.by_column.get(&column.id);
+        let known = |column: &Wanted<'_>| {
+            let width = column.ty().arrow().primitive_width().map_or(VALUE_BYTES, |w| w.min(VALUE_BYTES)) as u64;
+            let slot = slots.by_column.get(&column.key());
             let bytes = slot.map(|slot| slot.bytes).filter(|bytes| *bytes > 0);
             (slot.map_or(0.0, |slot| slot.heat.at(now)), bytes.unwrap_or(rows * width))
         };
         columns.iter().map(known).collect()
     }
 
-    fn remember(&self, column: ColumnId, bytes: u64) {
-        self.0.lock().by_column.entry(column).or_default().bytes = bytes;
+    fn remember(&self, key: Key, bytes: u64) {
+        self.0.lock().find_or_add(key).bytes = bytes;
     }
 
-    fn keep(&self, id: ColumnId, column: Arc<EncodedColumn>) {
+    fn keep(&self, key: Key, column: Arc<EncodedColumn>) {
         let mut slots = self.0.lock();
         if !slots.removed {
-            let slot = slots.by_column.entry(id).or_default();
+            let slot = slots.find_or_add(key);
             slot.bytes = column.bytes();
             slot.column = Some(column);
         }
     }
 
-    fn forget(&self, column: ColumnId) {
-        let forgotten = self.0.lock().by_column.get_mut(&column).and_then(|slot| slot.column.take());
+    fn forget(&self, key: &Key) {
+        let forgotten = self.0.lock().by_column.get_mut(key).and_then(|slot| slot.column.take());
         // Freed without the lock.
         drop(forgotten);
     }
@@ -458,15 +501,17 @@ impl PartColumns {
         drop(forgotten);
     }
 
-    /// Bytes of a column in memory.
+    /// Bytes of a column in memory, and of those that are derived from it.
     pub(crate) fn bytes(&self, column: ColumnId) -> u64 {
         let slots = self.0.lock();
-        slots.by_column.get(&column).and_then(|slot| slot.column.as_ref()).map_or(0, |c| c.bytes())
+        let own = slots.by_column.range(Key { column, derivation: None }..).take_while(|(key, _)| key.column == column);
+        own.filter_map(|(_, slot)| slot.column.as_ref()).map(|c| c.bytes()).sum()
     }
 
     fn candidates(self: &Arc<Self>, now: Instant) -> Vec<Candidate> {
         let slots = self.0.lock();
-        let in_memory = slots.by_column.iter().filter_map(|(id, slot)| Some((*id, slot, slot.column.as_ref()?)));
+        let in_memory =
+            slots.by_column.iter().filter_map(|(key, slot)| Some((key.clone(), slot, slot.column.as_ref()?)));
         in_memory
             .map(|(column, slot, decoded)| Candidate {
                 heat: slot.heat.at(now),
@@ -481,8 +526,8 @@ impl PartColumns {
 impl EncodedColumn {
     /// Whether it has the values of this column. Its type may have changed since, and a transaction that was rolled back may have
     /// used its number for a column with another default.
-    fn is_of(&self, column: &ColumnDef) -> bool {
-        self.missing == column.missing
-            && self.chunks.first().is_none_or(|chunk| *chunk.data_type() == column.ty.arrow())
+    fn is_of(&self, wanted: Wanted<'_>) -> bool {
+        self.missing == wanted.stored.missing
+            && self.chunks.first().is_none_or(|chunk| *chunk.data_type() == wanted.ty().arrow())
     }
 }

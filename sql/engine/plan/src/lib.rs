@@ -25,6 +25,7 @@ pub mod execute;
 mod fair_queue;
 mod function;
 pub mod interrupt;
+mod json_paths;
 pub mod links;
 mod memory;
 mod output_columns;

@@ -60,7 +60,8 @@ pub(crate) fn prepare(ctx: &QueryContext, state: &SessionState, plan: LogicalPla
 /// # Errors
 /// 57014 if the statement is cancelled; those of compiling a condition.
 pub fn prepare_for_execution(plan: LogicalPlan, props: &ExecutionProps) -> datafusion::common::Result<LogicalPlan> {
-    guard_plan(unpack_numerics(finished(crate::effects::complete_plan(plan)?)?)?, props)
+    let plan = finished(crate::effects::complete_plan(plan)?)?;
+    guard_plan(unpack_numerics(crate::json_paths::extract_paths(plan)?)?, props)
 }
 
 /// The planners that a refined plan needs.

@@ -23,6 +23,7 @@ use sightline_storage::table::stored::{converted, missing_value};
 use sightline_types::codec::float::normalize_nans;
 
 use crate::Place;
+use crate::extracted::ExtractedColumns;
 
 /// A table's columns as parts know them. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -30,6 +31,7 @@ pub(crate) struct StoredColumns {
     by_name: Arc<HashMap<String, StoredColumn>>,
     /// Whether floats are normalised, which prevents pruning by them.
     has_nan: bool,
+    extracted: ExtractedColumns,
 }
 
 #[derive(Debug)]
@@ -45,7 +47,12 @@ impl StoredColumns {
     /// XX001 if the definition is damaged.
     pub(crate) fn new(def: &TableDef) -> Result<StoredColumns> {
         let columns = def.columns.iter().map(|c| Ok((c.name.clone(), StoredColumn::new(c)?)));
-        Ok(StoredColumns { by_name: Arc::new(columns.collect::<Result<_>>()?), has_nan: false })
+        let by_name = Arc::new(columns.collect::<Result<_>>()?);
+        Ok(StoredColumns { by_name, has_nan: false, extracted: ExtractedColumns::default() })
+    }
+
+    pub(crate) fn with_extracted(self, extracted: ExtractedColumns) -> StoredColumns {
+        StoredColumns { extracted, ..self }
     }
 
     pub(crate) fn with_nan(self, has_nan: bool) -> StoredColumns {
@@ -72,10 +79,10 @@ impl StoredColumn {
 impl PhysicalExprAdapterFactory for StoredColumns {
     fn create(
         &self,
-        _logical_file_schema: SchemaRef,
+        logical_file_schema: SchemaRef,
         physical_file_schema: SchemaRef,
     ) -> Result<Arc<dyn PhysicalExprAdapter>> {
-        Ok(Arc::new(PartAdapter { columns: self.clone(), part: physical_file_schema }))
+        Ok(Arc::new(PartAdapter { columns: self.clone(), table: logical_file_schema, part: physical_file_schema }))
     }
 }
 
@@ -83,6 +90,7 @@ impl PhysicalExprAdapterFactory for StoredColumns {
 #[derive(Debug)]
 struct PartAdapter {
     columns: StoredColumns,
+    table: SchemaRef,
     part: SchemaRef,
 }
 
@@ -99,6 +107,10 @@ impl PhysicalExprAdapter for PartAdapter {
 impl PartAdapter {
     fn column(&self, column: &Column) -> Result<Arc<dyn PhysicalExpr>> {
         let Some(known) = self.columns.by_name.get(column.name()) else {
+            if let Some(extracted) = self.columns.extracted.list().iter().find(|e| e.field.name() == column.name()) {
+                let documents = Column::new(self.table.field(extracted.source).name(), extracted.source);
+                return Ok(extracted.build_expr(self.column(&documents)?));
+            }
             // Made by the reader.
             if column.name() == Place::POSITION
                 && let Some((position, _)) = self.part.column_with_name(Place::POSITION)

@@ -22,6 +22,7 @@ use sightline_storage::column_cache::{self, Chunk, ColumnCache, Values, Zones, c
 use sightline_storage::parts::Part;
 use sightline_storage::table::LiveMasks;
 
+use crate::extracted::ExtractedColumns;
 use crate::filter::selection::Block;
 use crate::places::count_positions;
 use crate::zones::Pruner;
@@ -34,6 +35,7 @@ pub(crate) struct PartExtension(pub(super) Arc<Part>);
 #[derive(Clone, Debug)]
 pub(crate) struct DecodedParts {
     def: Arc<TableDef>,
+    extracted: ExtractedColumns,
     cache: Arc<ColumnCache>,
     decided: Arc<Mutex<HashMap<ObjectPath, Decision>>>,
 }
@@ -77,23 +79,23 @@ enum Needed {
 }
 
 impl DecodedParts {
-    pub(crate) fn new(def: Arc<TableDef>, cache: Arc<ColumnCache>) -> DecodedParts {
-        DecodedParts { def, cache, decided: Arc::default() }
+    pub(crate) fn new(def: Arc<TableDef>, extracted: ExtractedColumns, cache: Arc<ColumnCache>) -> DecodedParts {
+        DecodedParts { def, extracted, cache, decided: Arc::default() }
     }
 
     /// For a scan that needs other columns.
     pub(crate) fn undecided(&self) -> DecodedParts {
-        DecodedParts::new(self.def.clone(), self.cache.clone())
+        DecodedParts::new(self.def.clone(), self.extracted.clone(), self.cache.clone())
     }
 
     /// One column of a part, if it is in memory.
     pub(crate) fn peek_column(&self, part: &Part, position: usize) -> Option<Arc<column_cache::EncodedColumn>> {
-        self.cache.peek_encoded(&self.def, part, &[position])?.pop()
+        self.cache.peek_derived(&self.def, self.extracted.list_derived(), part, &[position])?.pop()
     }
 
     /// Counts a use of these columns, so that they are cached if it is repeated.
     pub(crate) fn count_use(&self, part: &Arc<Part>, positions: &[usize]) {
-        self.cache.find_encoded(&self.def, part, positions);
+        self.cache.find_derived(&self.def, self.extracted.list_derived(), part, positions);
     }
 
     /// The part behind a file if all columns at the positions `need` are in memory, or can be loaded and `should_load` agrees.
@@ -118,7 +120,8 @@ impl DecodedParts {
 
     fn look_up(&self, file: &PartitionedFile, need: &[usize], should_load: &dyn Fn() -> bool) -> Lookup {
         let Some(PartExtension(part)) = file.extension::<PartExtension>() else { return Lookup::Ready(None) };
-        let stored = self.def.columns.len();
+        let derived = self.extracted.list_derived();
+        let stored = self.def.columns.len() + derived.len();
         // Hidden columns stand behind those of the table.
         let (wanted, hidden) = need.split_at(need.partition_point(|n| *n < stored));
         let hidden = hidden.iter().map(|n| match file.partition_values.get(n - stored) {
@@ -129,13 +132,13 @@ impl DecodedParts {
         let assemble = move |columns: Vec<Arc<column_cache::EncodedColumn>>| {
             Arc::new(DecodedPart::new(&owner, columns.into_iter().map(Needed::Stored).chain(hidden).collect()))
         };
-        if self.cache.peek_encoded(&self.def, part, wanted).is_none()
+        if self.cache.peek_derived(&self.def, derived, part, wanted).is_none()
             && should_load()
-            && let Some(load) = self.cache.claim(&self.def, part, wanted)
+            && let Some(load) = self.cache.claim_derived(&self.def, derived, part, wanted)
         {
             return Lookup::Loading(async move { load.run().await.map(assemble) }.boxed().shared());
         }
-        Lookup::Ready(self.cache.find_encoded(&self.def, part, wanted).map(assemble))
+        Lookup::Ready(self.cache.find_derived(&self.def, derived, part, wanted).map(assemble))
     }
 }
 

@@ -6,6 +6,7 @@ use arrow::datatypes::Schema;
 use datafusion::common::Statistics;
 use datafusion::logical_expr::Operator;
 use datafusion::physical_expr::expressions::{BinaryExpr, InListExpr};
+use datafusion::physical_expr::utils::collect_columns;
 use datafusion::physical_expr_common::physical_expr::snapshot_physical_expr;
 use datafusion::physical_plan::aggregates::AggregateExec;
 use datafusion::physical_plan::execution_plan::EmissionType;
@@ -15,6 +16,7 @@ use datafusion::physical_plan::projection::ProjectionExec;
 use datafusion::physical_plan::sorts::sort::SortExec;
 use datafusion::physical_plan::{ExecutionPlan, ExecutionPlanProperties};
 
+use crate::extracted::ExtractedColumns;
 use crate::filter::range::{ValueRange, extract_ranges, to_key};
 use crate::filter::{Expr, split_conjuncts};
 use crate::source::HybridSource;
@@ -60,7 +62,12 @@ impl Demand {
 }
 
 /// Whether Parquet's statistics or bloom filters may skip most of a part with these statistics. A guess.
-pub(crate) fn may_skip_most(predicate: &Expr, schema: &Schema, statistics: &Statistics) -> bool {
+pub(crate) fn may_skip_most(
+    predicate: &Expr,
+    schema: &Schema,
+    extracted: &ExtractedColumns,
+    statistics: &Statistics,
+) -> bool {
     let Ok(predicate) = snapshot_physical_expr(predicate.clone()) else { return true };
     let (ranges, others) = extract_ranges(split_conjuncts(&[predicate]), schema);
     let is_narrow = |range: &ValueRange| {
@@ -74,5 +81,7 @@ pub(crate) fn may_skip_most(predicate: &Expr, schema: &Schema, statistics: &Stat
         expr.downcast_ref::<BinaryExpr>().is_some_and(|binary| *binary.op() == Operator::Eq)
             || expr.downcast_ref::<InListExpr>().is_some_and(|list| !list.negated())
     };
-    ranges.iter().any(|range| is_narrow(range) == Some(true)) || others.iter().any(is_lookup)
+    let is_stored = |expr: &Expr| collect_columns(expr).iter().all(|column| extracted.find(column.index()).is_none());
+    ranges.iter().any(|range| is_narrow(range) == Some(true))
+        || others.iter().any(|expr| is_lookup(expr) && is_stored(expr))
 }

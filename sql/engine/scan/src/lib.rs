@@ -13,6 +13,7 @@
 //! 5. Hot chunks are read by [`memory`], which skips chunks by zone maps computed once a chunk ([`ZoneCache`]).
 //! 6. So are parts of which all columns that are needed are decoded already, or are worth decoding now ([`decoded`], [`demand`]).
 //! 7. The filter above a scan runs inside it ([`fused`], [`filter`]), and wide rows under a LIMIT are read last ([`late`]).
+//! 8. Paths of `jsonb` documents can be columns of the scan ([`extracted`]).
 
 mod adapter;
 mod bounds;
@@ -22,6 +23,7 @@ mod coded;
 mod decoded;
 mod demand;
 pub mod direct;
+mod extracted;
 mod filter;
 mod fused;
 mod index;
@@ -69,6 +71,8 @@ use sightline_storage::table::{LiveMasks, PartStore};
 use self::adapter::StoredColumns;
 pub use self::coded::request_codes;
 use self::decoded::DecodedParts;
+pub use self::extracted::ExtractedColumn;
+use self::extracted::ExtractedColumns;
 pub use self::fused::FuseScans;
 pub use self::late::LateColumns;
 use self::memory::{HotExtension, HotRun};
@@ -108,6 +112,8 @@ pub(crate) struct Request<'a> {
     pub(crate) snapshot: &'a TableSnapshot,
     /// `snapshot.def.arrow_schema()`; [`with_places`](crate::places::with_places) of it where rows are to be changed.
     pub(crate) schema: &'a SchemaRef,
+    /// The last columns of `schema`, if it has no places.
+    pub(crate) extracted: &'a ExtractedColumns,
     pub(crate) store: PartStore,
     pub(crate) zones: &'a Arc<ZoneCache>,
     /// Decoded columns of parts, if they are kept.
@@ -130,7 +136,7 @@ impl Request<'_> {
 
     /// Whether the places of the rows are asked for, too.
     fn has_places(&self) -> bool {
-        self.schema.fields().len() > self.snapshot.def.columns.len()
+        self.schema.fields().len() > self.snapshot.def.columns.len() + self.extracted.list().len()
     }
 }
 
@@ -182,7 +188,7 @@ pub(crate) fn plan(request: Request<'_>, state: &dyn Session) -> Result<Arc<dyn 
     let config = FileScanConfigBuilder::new(objects_url(), source)
         .with_file_groups(groups)
         .with_statistics(statistics)
-        .with_expr_adapter(Some(Arc::new(columns.with_nan(nan))))
+        .with_expr_adapter(Some(Arc::new(columns.with_nan(nan).with_extracted(request.extracted.clone()))))
         .with_projection_indices(request.projection.map(<[usize]>::to_vec))?
         .with_limit(request.limit)
         .build();
@@ -234,10 +240,11 @@ fn source(request: &Request<'_>, contents: Contents, nan: bool, state: &dyn Sess
     let parquet =
         ParquetSource::new(schema).with_table_parquet_options(options).with_parquet_file_reader_factory(reader);
     let def = &request.snapshot.def;
-    let decoded = request.columns.map(|cache| DecodedParts::new(def.clone(), cache.clone()));
+    let decoded = request.columns.map(|cache| DecodedParts::new(def.clone(), request.extracted.clone(), cache.clone()));
     let searches = request.predicate.as_ref().and_then(|predicate| TextConditions::extract(def, predicate));
     Arc::new(
-        HybridSource::new(parquet, contents, decoded, request.meter.cloned()).with_searches(searches.map(Arc::new)),
+        HybridSource::new(parquet, request.extracted.clone(), contents, decoded, request.meter.cloned())
+            .with_searches(searches.map(Arc::new)),
     )
 }
 

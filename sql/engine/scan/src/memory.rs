@@ -24,12 +24,13 @@ use sightline_storage::table::memory::Coalescer;
 use crate::coded::CodedOutput;
 use crate::decoded::{DecodedPart, DecodedZones};
 use crate::demand::Demand;
+use crate::extracted::ExtractedColumns;
 use crate::filter::selection::Block;
 use crate::filter::{Expr, RowFilter, split_conjuncts};
 use crate::fused::OutputFilter;
 use crate::late::find_plain_columns;
 use crate::meter::{ReadMeter, estimate_values_bytes};
-use crate::places::count_positions;
+use crate::places::{Place, count_positions};
 use crate::zones::{Pruner, RunZones, ZoneCache};
 
 /// The most rows of a batch: larger chunks are cut, so that operators above keep to their memory.
@@ -106,8 +107,10 @@ pub(crate) struct MemoryScan {
 
 impl MemoryScan {
     /// Reads what `source` would read from Parquet, and applies `output_filter` unless that reads a computed column.
+    /// The rows lack the columns in `computed`, which are then extracted only from those that are left.
     pub(crate) fn new(
         source: &ParquetSource,
+        computed: &ExtractedColumns,
         output_filter: Option<&OutputFilter>,
         first: Option<First>,
         demand: Demand,
@@ -115,22 +118,23 @@ impl MemoryScan {
         meter: Option<Arc<dyn ReadMeter>>,
     ) -> Result<MemoryScan> {
         let schema = source.table_schema().table_schema().clone();
-        let projection = source.projection();
-        let mut projection =
-            projection.ok_or_else(|| internal_datafusion_err!("a Parquet scan without projection"))?.clone();
+        let projection =
+            source.projection().ok_or_else(|| internal_datafusion_err!("a Parquet scan without projection"))?;
+        let output_filter = output_filter.filter(|_| find_plain_columns(projection).is_some());
+        let mut projection = projection.clone().try_map_exprs(|expr| computed.inline(expr, &schema))?;
         let predicate = source.filter();
         let parts = predicate.iter().flat_map(split_conjunction).cloned();
         let moves = |part: &Expr| DynamicFilterTracking::classify(part).contains_dynamic_filter();
         let (moving, fixed): (Vec<_>, Vec<_>) = parts.partition(moves);
         let mut need = projection.column_indices();
         let mut filters = Vec::new();
-        let output_filter = output_filter.filter(|_| find_plain_columns(&projection).is_some());
         if let Some(OutputFilter { predicate, columns, .. }) = output_filter {
             filters.push(projection.unproject_expr(predicate)?);
             projection = ProjectionExprs::new(columns.iter().map(|column| projection.as_ref()[*column].clone()));
         }
         // Without push-down the operator above applies the filter.
         if source.table_parquet_options().global.pushdown_filters {
+            let fixed = fixed.into_iter().map(|filter| computed.inline(filter, &schema)).collect::<Result<Vec<_>>>()?;
             need.extend(fixed.iter().flat_map(collect_columns).map(|c| c.index()));
             let known = split_conjuncts(&filters);
             let known = known.iter().collect::<HashSet<_>>();
@@ -361,7 +365,9 @@ impl MemoryMorsel {
             let column = |position: &usize| match (batch.columns().get(*position), &self.file_number) {
                 (Some(column), _) if rows == column.len() => Ok(column.clone()),
                 (Some(column), _) => Ok(column.slice(from, rows)),
-                (None, Some(number)) if *position == batch.num_columns() => number.to_array_of_size(rows),
+                (None, Some(number)) if self.scan.schema.field(*position).name() == Place::PART => {
+                    number.to_array_of_size(rows)
+                }
                 (None, _) => Ok(count_positions(((chunk as u64) << ROW_BITS) + from as u64, rows)),
             };
             let columns = self.scan.need.iter().map(|position| column(position).map(Values::Plain));

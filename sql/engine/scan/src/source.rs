@@ -26,6 +26,7 @@ use parking_lot::Mutex;
 
 use crate::decoded::{DecodedPart, DecodedParts, Loading, Lookup, PartExtension};
 use crate::demand::{Demand, may_skip_most};
+use crate::extracted::ExtractedColumns;
 use crate::filter::{needs_guard, split_conjuncts};
 use crate::fused::{BatchFilter, MorselAdapter, OutputFilter, adapt_morsels};
 use crate::memory::{First, HotExtension, MemoryScan, Rows};
@@ -41,6 +42,7 @@ const DELETED_FRACTION: u64 = 4;
 pub(crate) struct HybridSource {
     /// Holds projection, predicate and options for both.
     inner: ParquetSource,
+    extracted: ExtractedColumns,
     contents: Contents,
     /// Finds parts whose columns are in memory; none without a cache of columns.
     decoded: Option<DecodedParts>,
@@ -67,12 +69,14 @@ pub(crate) struct Contents {
 impl HybridSource {
     pub(crate) fn new(
         inner: ParquetSource,
+        extracted: ExtractedColumns,
         contents: Contents,
         decoded: Option<DecodedParts>,
         meter: Option<Arc<dyn ReadMeter>>,
     ) -> HybridSource {
         HybridSource {
             inner,
+            extracted,
             contents,
             decoded,
             first: None,
@@ -101,6 +105,10 @@ impl HybridSource {
 
     pub(crate) fn set_demand(&self, demand: Demand) {
         *self.demand.lock() = demand;
+    }
+
+    pub(crate) fn extracted(&self) -> &ExtractedColumns {
+        &self.extracted
     }
 
     pub(crate) fn decoded(&self) -> Option<&DecodedParts> {
@@ -140,7 +148,8 @@ impl HybridSource {
             inner = inner.with_predicate(predicate);
         }
         self.metrics().clone_inner().iter().for_each(|metric| inner.metrics().register(metric.clone()));
-        HybridSource::new(inner, self.contents, self.decoded.as_ref().map(DecodedParts::undecided), self.meter.clone())
+        let decoded = self.decoded.as_ref().map(DecodedParts::undecided);
+        HybridSource::new(inner, self.extracted.clone(), self.contents, decoded, self.meter.clone())
             .with_searches(self.searches.clone())
     }
 
@@ -150,7 +159,10 @@ impl HybridSource {
         let is_selective = |predicate| {
             let schema = self.table_schema().table_schema();
             self.inner.table_parquet_options().global.pushdown_filters
-                || file.statistics.as_ref().is_none_or(|statistics| may_skip_most(&predicate, schema, statistics))
+                || file
+                    .statistics
+                    .as_ref()
+                    .is_none_or(|statistics| may_skip_most(&predicate, schema, &self.extracted, statistics))
         };
         self.demand().is_drained
             && part.rows() >= self.batch_size as u64
@@ -196,13 +208,18 @@ impl FileSource for HybridSource {
         }
         let parquet = self.inner.create_morselizer(object_store, config, partition)?;
         let filter = self.output_filter.as_deref();
-        let (first, meter) = (self.first.clone(), self.meter.clone());
-        let memory = MemoryScan::new(&self.inner, filter, first, self.demand(), partition, meter.clone())?;
+        let meter = self.meter.clone();
+        let build_scan = |computed: &ExtractedColumns| {
+            MemoryScan::new(&self.inner, computed, filter, self.first.clone(), self.demand(), partition, meter.clone())
+        };
+        let memory = build_scan(&ExtractedColumns::default())?;
         let memory = Arc::new(memory.with_codes(&self.coded, MetricBuilder::new(self.metrics()), partition));
+        let hot =
+            if self.extracted.list().is_empty() { memory.clone() } else { Arc::new(build_scan(&self.extracted)?) };
         let batch_filter = self.output_filter.clone().map(|filter| BatchFilter::new(filter) as _);
         let renewal = meter.clone().filter(|meter| meter.is_leased()).map(|meter| Arc::new(LeaseRenewal(meter)) as _);
         let meter = meter.map(|meter| Arc::new(ParquetMeter::new(meter, &self.inner, memory.need(), partition)) as _);
-        let readers = FileReaders { parquet, memory, batch_filter, meter, renewal };
+        let readers = FileReaders { parquet, memory, hot, batch_filter, meter, renewal };
         Ok(Box::new(HybridMorselizer {
             source: self.clone(),
             is_limited: config.limit.is_some(),
@@ -372,6 +389,8 @@ impl HybridMorselizer {
 struct FileReaders {
     parquet: Box<dyn Morselizer>,
     memory: Arc<MemoryScan>,
+    /// The same, unless it has to compute extracted columns.
+    hot: Arc<MemoryScan>,
     batch_filter: Option<Arc<dyn MorselAdapter>>,
     /// Counts what comes from Parquet.
     meter: Option<Arc<dyn MorselAdapter>>,
@@ -380,8 +399,9 @@ struct FileReaders {
 
 impl FileReaders {
     fn plan_memory(&self, rows: Rows, file: &PartitionedFile) -> Box<dyn MorselPlanner> {
-        let planner = adapt_morsels(self.renewal.as_ref(), self.memory.clone().planner(rows, file));
-        if self.memory.applies_output_filter() { planner } else { self.add_filter(planner) }
+        let scan = if matches!(rows, Rows::Hot(_)) { &self.hot } else { &self.memory };
+        let planner = adapt_morsels(self.renewal.as_ref(), scan.clone().planner(rows, file));
+        if scan.applies_output_filter() { planner } else { self.add_filter(planner) }
     }
 
     fn plan_part(&self, decoded: Option<Arc<DecodedPart>>, file: PartitionedFile) -> Result<Box<dyn MorselPlanner>> {

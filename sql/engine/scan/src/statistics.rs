@@ -90,7 +90,8 @@ impl Summaries {
     pub(crate) fn of_run(run: &HotRun, wanted: &[bool], texts: bool) -> Result<Summaries> {
         let mut columns = Vec::with_capacity(wanted.len());
         for (position, wanted) in wanted.iter().enumerate() {
-            columns.push(if *wanted { Some(Summary::of_run(run, position, texts)?) } else { None });
+            let is_known = *wanted && run.chunks.iter().all(|chunk| position < chunk.num_columns());
+            columns.push(if is_known { Some(Summary::of_run(run, position, texts)?) } else { None });
         }
         Ok(Summaries { rows: run.rows() as u64, columns })
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::SchemaRef;
+use arrow::datatypes::{Schema, SchemaRef};
 use datafusion::catalog::{ScanArgs, ScanResult, Session, TableProvider};
 use datafusion::common::stats::Precision;
 use datafusion::common::{DFSchema, Result, Statistics};
@@ -23,9 +23,11 @@ use sightline_storage::table::PartStore;
 use sightline_types::error::Error;
 use sightline_types::ids::{ColumnId, TenantId};
 use sightline_types::privileges::denied;
+use sightline_types::sql_type::SqlType;
 
 use crate::ZoneCache;
 use crate::adapter::StoredColumns;
+use crate::extracted::{ExtractedColumn, ExtractedColumns};
 use crate::meter::ReadMeter;
 
 /// What all tables of a node share. Cheap to clone.
@@ -49,6 +51,7 @@ pub struct Table {
     snapshot: Arc<TableSnapshot>,
     tenant: TenantId,
     schema: SchemaRef,
+    extracted: ExtractedColumns,
     objects: Arc<dyn ObjectStore>,
     options: TableOptions,
     /// Columns that the statement may not read.
@@ -66,8 +69,17 @@ impl Table {
         objects: Arc<dyn ObjectStore>,
         options: TableOptions,
     ) -> Arc<Table> {
-        let schema = snapshot.schema();
-        Arc::new(Table { snapshot, tenant, schema, objects, options, refused: Vec::new(), is_protected: false })
+        let (schema, extracted) = (snapshot.schema(), ExtractedColumns::default());
+        Arc::new(Table {
+            snapshot,
+            tenant,
+            schema,
+            extracted,
+            objects,
+            options,
+            refused: Vec::new(),
+            is_protected: false,
+        })
     }
 
     /// The same rows with their places, in two hidden columns.
@@ -77,10 +89,30 @@ impl Table {
             snapshot,
             tenant: self.tenant,
             schema,
+            extracted: ExtractedColumns::default(),
             objects: self.objects.clone(),
             options: self.options.clone(),
             refused: self.refused.clone(),
             is_protected: self.is_protected,
+        })
+    }
+
+    /// Whether a scan can return paths of the column at this position.
+    pub fn can_extract(&self, position: usize) -> bool {
+        let columns = &self.snapshot.def.columns;
+        self.schema.fields().len() == columns.len()
+            && columns.get(position).is_some_and(|c| *c.ty.base() == SqlType::Jsonb && !self.refused.contains(&c.id))
+    }
+
+    /// The same rows, with these columns behind the table's own. [`can_extract`](Table::can_extract) must allow them.
+    pub fn with_extracted(&self, columns: Vec<ExtractedColumn>) -> Arc<Table> {
+        assert!(columns.iter().all(|column| self.can_extract(column.source)), "a path of a column that has none");
+        let fields = self.schema.fields().iter().chain(columns.iter().map(|column| &column.field)).cloned();
+        let schema = Arc::new(Schema::new_with_metadata(fields.collect::<Vec<_>>(), self.schema.metadata().clone()));
+        Arc::new(Table {
+            schema,
+            extracted: ExtractedColumns::new(self.schema.fields().len(), columns),
+            ..self.clone()
         })
     }
 
@@ -202,6 +234,7 @@ impl Table {
         Ok(crate::Request {
             snapshot: &self.snapshot,
             schema: &self.schema,
+            extracted: &self.extracted,
             store: self.part_store(),
             zones: &self.options.zones,
             columns: self.options.columns.as_ref(),

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Weak};
 
 use arrow::array::{Array, ArrayRef, BooleanArray, RecordBatch, UInt64Array, new_null_array};
-use arrow::datatypes::{DataType, Schema, SchemaRef};
+use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use datafusion::common::pruning::PruningStatistics;
 use datafusion::common::{Column, Result, ScalarValue};
 use datafusion::functions_aggregate::min_max::{MaxAccumulator, MinAccumulator};
@@ -216,8 +216,14 @@ pub(crate) struct RunZones<'a> {
 }
 
 impl RunZones<'_> {
+    /// None for a column that the scan computes.
+    fn find_column(&self, column: &Column) -> Option<(usize, &Field)> {
+        let is_stored = |position: &usize| self.chunks.iter().all(|chunk| *position < chunk.num_columns());
+        self.schema.column_with_name(column.name()).filter(|(position, _)| is_stored(position))
+    }
+
     fn bounds(&self, column: &Column, bound: impl Fn(&Zone) -> Option<&ScalarValue>) -> Option<ArrayRef> {
-        let (position, field) = self.schema.column_with_name(column.name())?;
+        let (position, field) = self.find_column(column)?;
         let zones = self.cache.zones(self.chunks.iter().map(|c| c.column(position))).ok()?;
         bounds_array(zones.iter().map(bound), field.data_type())
     }
@@ -237,7 +243,7 @@ impl PruningStatistics for RunZones<'_> {
     }
 
     fn null_counts(&self, column: &Column) -> Option<ArrayRef> {
-        let (position, _) = self.schema.column_with_name(column.name())?;
+        let (position, _) = self.find_column(column)?;
         let nulls = self.chunks.iter().map(|c| c.column(position).null_count() as u64);
         Some(Arc::new(UInt64Array::from_iter_values(nulls)))
     }

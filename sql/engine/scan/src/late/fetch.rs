@@ -33,6 +33,7 @@ use sightline_storage::table::memory::compacted;
 
 use super::Plan;
 use crate::decoded::{DecodedParts, PartExtension};
+use crate::extracted::ExtractedColumns;
 use crate::filter::Expr;
 use crate::filter::selection::Selection;
 use crate::memory::{HotExtension, HotRun};
@@ -65,6 +66,7 @@ pub(super) struct Fetcher {
     /// The table's columns, and the positions of those to read.
     schema: SchemaRef,
     columns: Vec<usize>,
+    extracted: ExtractedColumns,
     decoded: Option<DecodedParts>,
     readers: Arc<dyn ParquetFileReaderFactory>,
     adapters: Arc<dyn PhysicalExprAdapterFactory>,
@@ -173,6 +175,7 @@ impl Fetcher {
             files,
             schema: source.table_schema().table_schema().clone(),
             columns,
+            extracted: source.extracted().clone(),
             decoded: source.decoded().cloned(),
             readers: source.readers()?.clone(),
             adapters: config.expr_adapter_factory.clone()?,
@@ -192,9 +195,14 @@ impl Fetcher {
 
     fn fetch_hot(&self, run: &HotRun, positions: &[u64]) -> Result<Vec<ArrayRef>> {
         let places = positions.iter().map(|position| HotRun::split_position(*position)).collect::<Vec<_>>();
+        let stored = self.columns.iter().map(|c| self.extracted.find(*c).map_or(*c, |path| path.source));
         let values =
-            |chunk: usize| self.columns.iter().map(|c| Values::Plain(run.chunks[chunk].column(*c).clone())).collect();
-        gather_rows(&places, values)
+            |chunk: usize| stored.clone().map(|c| Values::Plain(run.chunks[chunk].column(c).clone())).collect();
+        let extract = |(array, column): (ArrayRef, &usize)| match self.extracted.find(*column) {
+            Some(path) => path.evaluate(&array),
+            None => Ok(array),
+        };
+        gather_rows(&places, values)?.into_iter().zip(&self.columns).map(extract).collect()
     }
 
     async fn fetch_part(
