@@ -9,6 +9,7 @@ use crate::directory::disk_full;
 use crate::error::{Error, Result};
 use crate::ids::Index;
 use crate::kv::damaged;
+use crate::kv::hot::PastDeletes;
 use crate::parts::Part;
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
 use crate::table::Deletion;
@@ -48,12 +49,7 @@ impl Engine {
         since: Index,
         first: u64,
     ) -> Result<Option<TableSnapshot>> {
-        let owned = (tenant.group, tenant.tenant, table.def.id);
-        // Asked on the writer's thread: what the snapshot shows is written by then.
-        let hot =
-            self.log.call_async(|w| w.store.written().map(|_| w.store.hot.clone())).await?.ok_or_else(disk_full)?;
-        let read = tokio::task::spawn_blocking(move || hot.deleted_as_of(owned, since)).await;
-        let mut deleted = read.map_err(|e| Error::internal("reading the history failed").source(e))??;
+        let mut deleted = self.read_deletes(tenant, table, since).await?;
         let mut parts = Vec::new();
         for part in table.parts.iter().filter(|p| p.meta.first <= since && p.deleted_rows() > 0) {
             let known = deleted.parts.remove(&part.meta.path).unwrap_or_default();
@@ -73,6 +69,32 @@ impl Engine {
         let now = table.rows.deleted_through(Index(u64::MAX));
         let rows = now.is_subset(&deleted.hot.ever).then(|| table.rows.only(first, &(now - deleted.hot.then)));
         Ok(rows.map(|rows| table.with_rows(parts, rows, table.next_row)))
+    }
+
+    /// The table with all rows that it had in such a state. What is said of [`departed`](Engine::departed) holds here too, and
+    /// erased rows are left out.
+    ///
+    /// # Errors
+    /// As for [`arrived`](Engine::arrived).
+    #[boxed]
+    pub async fn read_earlier(
+        &self,
+        tenant: &TenantSnapshot,
+        table: &TableSnapshot,
+        since: Index,
+        first: u64,
+    ) -> Result<Option<TableSnapshot>> {
+        let deleted = self.read_deletes(tenant, table, since).await?;
+        self.rewind(tenant, table, since, first, deleted).await
+    }
+
+    async fn read_deletes(&self, tenant: &TenantSnapshot, table: &TableSnapshot, since: Index) -> Result<PastDeletes> {
+        let owned = (tenant.group, tenant.tenant, table.def.id);
+        // Asked on the writer's thread: what the snapshot shows is written by then.
+        let hot =
+            self.log.call_async(|w| w.store.written().map(|_| w.store.hot.clone())).await?.ok_or_else(disk_full)?;
+        let read = tokio::task::spawn_blocking(move || hot.deleted_as_of(owned, since)).await;
+        read.map_err(|e| Error::internal("reading the history failed").source(e))?
     }
 }
 

@@ -17,7 +17,6 @@ use crate::catalog::TableDef;
 use crate::directory::disk_full;
 use crate::erasure::locate_erased;
 use crate::error::{Error, Result, SqlState};
-use crate::format::state::ChangeMessage;
 use crate::ids::{Index, TenantId};
 use crate::kv::damaged;
 use crate::kv::hot::PastDeletes;
@@ -75,36 +74,54 @@ impl Engine {
         };
         let read = tokio::task::spawn_blocking(read).await;
         let found = read.map_err(|e| Error::internal("reading the history failed").source(e))??;
-        let Some((change, mut deleted)) = found.filter(|(change, _)| change.index >= table.since.0) else {
+        let Some((change, deleted)) = found.filter(|(change, _)| change.index >= table.since.0) else {
             return Err(not_yet(&table.def));
         };
-        let known = table.rows.deleted_through(Index(u64::MAX)).is_subset(&deleted.hot.ever);
-        if change.index > snapshot.index.0 || !known {
+        if change.index > snapshot.index.0 {
+            return Ok(None);
+        }
+        self.rewind(snapshot, table, Index(change.index), change.next_row, deleted).await
+    }
+
+    /// The table as of entry `index`, after which `next_row` came next, as far as its history still has the deleted rows. None
+    /// if the store is ahead of the snapshot.
+    pub(super) async fn rewind(
+        &self,
+        snapshot: &TenantSnapshot,
+        table: &TableSnapshot,
+        index: Index,
+        next_row: u64,
+        mut deleted: PastDeletes,
+    ) -> Result<Option<TableSnapshot>> {
+        if !table.rows.deleted_through(Index(u64::MAX)).is_subset(&deleted.hot.ever) {
             return Ok(None);
         }
         let erased = snapshot.list_erased(table.def.id)?;
-        let rows = table.rows.as_of(change.next_row, &(&deleted.hot.then | &erased));
-        let Some(parts) = self.past_parts(table, change, &mut deleted, &erased).await? else { return Ok(None) };
-        Ok(Some(table.with_rows(parts, rows, change.next_row)))
+        let rows = table.rows.as_of(next_row, &(&deleted.hot.then | &erased));
+        let Some(parts) = self.past_parts(table, index, next_row, &mut deleted, &erased).await? else {
+            return Ok(None);
+        };
+        Ok(Some(table.with_rows(parts, rows, next_row)))
     }
 
     async fn past_parts(
         &self,
         table: &TableSnapshot,
-        change: ChangeMessage,
+        index: Index,
+        next_row: u64,
         deleted: &mut PastDeletes,
         erased: &RoaringTreemap,
     ) -> Result<Option<Vec<Arc<Part>>>> {
         let mut parts = Vec::with_capacity(table.parts.len());
-        for part in table.parts.iter().filter(|p| p.meta.first.0 <= change.index) {
+        for part in table.parts.iter().filter(|p| p.meta.first <= index) {
             let gone = deleted.parts.remove(&part.meta.path).unwrap_or_default();
             let now = part.deletion.as_ref().map(Deletion::positions).unwrap_or_default();
             if !now.is_subset(&gone.ever) {
                 return Ok(None);
             }
             let mut then = gone.then | locate_erased(&self.parts, part, erased).await?;
-            if part.meta.last.0 > change.index {
-                then |= rows_from(&self.parts, &part.meta, change.next_row).await?;
+            if part.meta.last > index {
+                then |= rows_from(&self.parts, &part.meta, next_row).await?;
             }
             let past = part.with_deleted(&then).ok_or_else(|| damaged("a set of deleted rows"))?;
             parts.push(Arc::new(past));

@@ -100,8 +100,16 @@ impl Steps {
     /// As [`hold`](Steps::hold), with the contents of one table replaced by `rows`.
     #[boxed]
     pub async fn hold_over(&mut self, rows: &Arc<TableSnapshot>, sql: &str) -> Result<Held> {
+        self.hold_over_all(std::slice::from_ref(rows), sql).await
+    }
+
+    /// As [`hold_over`](Steps::hold_over), for any number of tables.
+    #[boxed]
+    pub async fn hold_over_all(&mut self, tables: &[Arc<TableSnapshot>], sql: &str) -> Result<Held> {
         let mut snapshot = TenantSnapshot::clone(&self.ctx.snapshot);
-        snapshot.tables.insert(rows.def.id, rows.clone());
+        for rows in tables {
+            snapshot.tables.insert(rows.def.id, rows.clone());
+        }
         self.hold_as(&Arc::new(self.ctx.with_snapshot(Arc::new(snapshot), None)), sql).await
     }
 

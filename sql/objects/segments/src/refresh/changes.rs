@@ -1,6 +1,6 @@
 //! The input of an incremental refresh: inserted and deleted rows, and the rows that a time limit has moved across.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sightline_lifecycle::refresh::steps::{Held, Steps, named};
 use sightline_types::error::Result;
@@ -14,6 +14,8 @@ pub(super) struct Changes {
     pub(super) deltas: Vec<Delta>,
     /// For each table with such rows, the condition for those that a time limit has moved across.
     pub(super) crossed: BTreeMap<TableId, String>,
+    /// The same conditions, with the names that the tables have in the query.
+    pub(super) crossed_in_query: Vec<String>,
     /// When the last refresh ran, if the query has time limits.
     pub(super) then_us: Option<i64>,
 }
@@ -26,20 +28,24 @@ impl Changes {
         limits: &[TimeLimit],
         then_us: i64,
     ) -> Result<Option<Changes>> {
-        let mut conditions = BTreeMap::<TableId, Vec<String>>::new();
-        for limit in limits {
-            conditions.entry(limit.table).or_default().push(limit.build_crossing(then_us, steps.ctx.now_us)?);
-        }
-        let mut crossed = BTreeMap::new();
-        for (table, conditions) in conditions {
-            let condition = conditions.join(" OR ");
+        let (mut crossed, mut crossed_in_query) = (BTreeMap::new(), Vec::new());
+        for table in limits.iter().map(|limit| limit.table).collect::<BTreeSet<_>>() {
+            let build_condition = |is_qualified| {
+                let own = limits.iter().filter(|limit| limit.table == table);
+                let conditions = own.map(|limit| limit.build_crossing(then_us, steps.ctx.now_us, is_qualified));
+                conditions.collect::<Result<Vec<_>>>().map(|conditions| conditions.join(" OR "))
+            };
+            let condition = build_condition(false)?;
             let [rows] = steps.counts(&format!("SELECT count(*) FROM {} WHERE {condition}", named(table))).await?;
             if rows.unsigned_abs() > DELTA_ROWS.max(steps.table(table)?.rows() / DELTA_ONE_IN) {
                 return Ok(None);
             }
-            crossed.extend((rows > 0).then_some((table, condition)));
+            if rows > 0 {
+                crossed.insert(table, condition);
+                crossed_in_query.push(build_condition(true)?);
+            }
         }
-        Ok(Some(Changes { deltas, crossed, then_us: (!limits.is_empty()).then_some(then_us) }))
+        Ok(Some(Changes { deltas, crossed, crossed_in_query, then_us: (!limits.is_empty()).then_some(then_us) }))
     }
 
     pub(super) fn is_empty(&self) -> bool {

@@ -23,15 +23,18 @@ use super::incremental::find_varying_call;
 #[derive(Clone, Debug)]
 pub(super) struct TimeLimit {
     pub(super) table: TableId,
+    /// The name of the table in the query.
+    relation: String,
     column: String,
     limit: Expr,
 }
 
 impl TimeLimit {
     /// The condition for the rows that the limit moves across between two times. It may move backwards.
-    pub(super) fn build_crossing(&self, then_us: i64, now_us: i64) -> Result<String> {
+    pub(super) fn build_crossing(&self, then_us: i64, now_us: i64, is_qualified: bool) -> Result<String> {
         let (then, now) = (fix_clock(self.limit.clone(), then_us)?, fix_clock(self.limit.clone(), now_us)?);
-        let column = ident(&self.column);
+        let qualifier = if is_qualified { format!("{}.", ident(&self.relation)) } else { String::new() };
+        let column = qualifier + &ident(&self.column);
         Ok(format!(
             "(({then}) <> ({now}) AND {column} >= least({then}, {now}) AND {column} <= greatest({then}, {now}))"
         ))
@@ -118,8 +121,8 @@ impl LimitFinder<'_> {
         Some((alias.as_ref().map_or_else(|| last(name), |alias| fold(&alias.name)), table))
     }
 
-    /// The column of a table that an expression is, or that it takes the `min` or `max` of.
-    fn find_column(&self, expr: &Expr) -> Option<(TableId, String)> {
+    /// The table, its name in the query, and the column that an expression is, or that it takes the `min` or `max` of.
+    fn find_column(&self, expr: &Expr) -> Option<(TableId, String, String)> {
         let (qualifier, name) = match expr {
             Expr::Nested(inner) => return self.find_column(inner),
             Expr::Function(call) if call.over.is_none() && matches!(last(&call.name).as_str(), "min" | "max") => {
@@ -133,8 +136,8 @@ impl LimitFinder<'_> {
         };
         for scope in self.scopes.iter().rev() {
             let mut tables = scope.iter().flatten().filter(|(alias, _)| qualifier.as_ref().is_none_or(|q| q == alias));
-            if let Some((_, table)) = tables.find(|(_, table)| table.column(&name).is_some()) {
-                return Some((table.id, name));
+            if let Some((alias, table)) = tables.find(|(_, table)| table.column(&name).is_some()) {
+                return Some((table.id, alias.clone(), name));
             }
             if scope.iter().any(Option::is_none) {
                 return None;
@@ -144,8 +147,9 @@ impl LimitFinder<'_> {
     }
 
     fn take(&mut self, operand: &Expr, limit: &mut Expr) {
-        if let Some((table, column)) = self.find_column(operand).filter(|_| is_limit(limit)) {
-            self.limits.push(TimeLimit { table, column, limit: std::mem::replace(limit, Expr::value(Value::Null)) });
+        if let Some((table, relation, column)) = self.find_column(operand).filter(|_| is_limit(limit)) {
+            let limit = std::mem::replace(limit, Expr::value(Value::Null));
+            self.limits.push(TimeLimit { table, relation, column, limit });
         }
     }
 }

@@ -48,7 +48,7 @@ impl Frozen {
     }
 }
 
-fn is_time(ty: &SqlType) -> bool {
+pub(super) fn is_time(ty: &SqlType) -> bool {
     matches!(ty.arrow(), arrow::datatypes::DataType::Date32 | arrow::datatypes::DataType::Timestamp(..))
 }
 

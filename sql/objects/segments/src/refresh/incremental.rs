@@ -1,7 +1,7 @@
 //! Decides whether and how the query of a segment or materialized view can be refreshed incrementally, or why not.
 
-use std::collections::BTreeMap;
-use std::ops::ControlFlow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
 use datafusion::logical_expr::LogicalPlan;
@@ -19,18 +19,20 @@ use sightline_session::statement::names::last;
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::clause::{asof_join, inherited};
 use sightline_syntax::parser::object::{Mode, Source};
-use sightline_syntax::words::fold;
+use sightline_syntax::words::{fold, ident};
 use sightline_syntax::{parser, walk};
 use sightline_types::error::Result;
 use sightline_types::ids::TableId;
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast::{
-    self, BinaryOperator, Distinct, Expr, FunctionArguments, GroupByExpr, JoinConstraint, Select, SelectItem, SetExpr,
-    TableFactor,
+    self, BinaryOperator, Distinct, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, GroupByExpr, JoinConstraint,
+    Select, SelectItem, SetExpr, TableFactor,
 };
 
 use super::clock::{TimeLimit, take_limits};
+use super::difference::{JoinKey, Joins};
+use super::freeze::is_time;
 use super::windows::find_partition_key;
 
 /// How changes to the tables affect the query's result.
@@ -38,8 +40,8 @@ use super::windows::find_partition_key;
 pub(crate) enum Shape {
     /// Anything may change, so a full refresh is needed. Holds the reason.
     Whole(String),
-    /// Each row of a view derives from one row of its table.
-    Rows,
+    /// Each row of a view derives from one row of each table.
+    Rows { joins: Option<Joins> },
     /// Each row of a view derives from one group.
     Groups {
         /// The positions of the grouping columns.
@@ -48,6 +50,8 @@ pub(crate) enum Shape {
         merged_by: Option<Vec<&'static str>>,
         /// The query without its HAVING, if it has one.
         unfiltered: Option<String>,
+        bucket: Option<TimeBucket>,
+        joins: Option<Joins>,
     },
     /// The rows of a view with window functions that have one key depend only on the table's rows with that key.
     Partitions {
@@ -63,6 +67,16 @@ pub(crate) enum Shape {
         /// Whether the query returns each key at most once.
         unique: bool,
     },
+}
+
+/// A grouping column that rounds a time down.
+#[derive(Debug)]
+pub(crate) struct TimeBucket {
+    /// Its position in the view.
+    pub(super) place: usize,
+    /// The column with the time, as SQL, and its type.
+    pub(super) time: String,
+    pub(super) ty: SqlType,
 }
 
 /// The reason for [`Shape::Whole`].
@@ -102,7 +116,7 @@ impl Shape {
             true => Shape::of_windows(ctx, object, &query, &planned),
             false => Simple::of(ctx, &query, &planned, aggregates).and_then(|simple| match object.def.kind {
                 ObjectKind::Segment => simple.of_segment(ctx, object.key()),
-                _ => simple.of_view(!limits.is_empty()),
+                _ => simple.of_view(&limits),
             }),
         };
         match check_calls(&timeless).and(shape) {
@@ -138,14 +152,21 @@ impl Shape {
 
     /// Whether changes to this table can be applied incrementally.
     pub(super) fn follows(&self, table: TableId) -> bool {
-        if let Shape::Keys { columns, .. } = self { columns.contains_key(&table) } else { true }
+        match self {
+            Shape::Keys { columns, .. } => columns.contains_key(&table),
+            Shape::Rows { joins: Some(joins) } | Shape::Groups { joins: Some(joins), .. } => {
+                joins.outer.get(&table).is_none_or(|key| !key.is_empty())
+            }
+            _ => true,
+        }
     }
 
     /// `full` or `incremental`, and the reason.
     pub(crate) fn explained(&self) -> (&'static str, String) {
         let reason = match self {
             Shape::Whole(why) => return ("full", why.clone()),
-            Shape::Rows => "each row comes of one row of the table",
+            Shape::Rows { joins: None } => "each row comes of one row of the table",
+            Shape::Rows { .. } => "each row comes of one row of each table",
             Shape::Groups { merged_by: Some(_), .. } => "new rows are added to their groups",
             Shape::Groups { .. } => "groups that have changed are computed again",
             Shape::Partitions { .. } => "partitions that have changed are computed again",
@@ -164,6 +185,8 @@ struct Simple<'a> {
     aggregates: bool,
     /// Each table with its alias and its join to the preceding tables.
     tables: Vec<(String, Arc<TableDef>, Option<&'a JoinConstraint>)>,
+    /// For each table on the right of a LEFT JOIN, the positions in `tables` of its left side. Its own is the next.
+    left_sides: Vec<Range<usize>>,
     /// Whether a set-returning function expands one row into several.
     spreads: bool,
 }
@@ -187,8 +210,10 @@ impl<'a> Simple<'a> {
             _ => return Err("the query is not one SELECT".to_string()),
         };
         let spreads = planned.plan.exists(|node| Ok(matches!(node, LogicalPlan::Unnest(_)))).unwrap_or(true);
-        let mut simple = Simple { query, select, planned, aggregates, tables: Vec::new(), spreads };
+        let (tables, left_sides) = (Vec::new(), Vec::new());
+        let mut simple = Simple { query, select, planned, aggregates, tables, left_sides, spreads };
         for from in &select.from {
+            let first = simple.tables.len();
             simple.add(ctx, &from.relation, None)?;
             for join in &from.joins {
                 use sqlparser::ast::JoinOperator::{CrossJoin, Inner, Join, Left, LeftOuter};
@@ -198,7 +223,11 @@ impl<'a> Simple<'a> {
                 if join.to_string().contains(asof_join::MARK) {
                     return has("ASOF JOIN");
                 }
+                let left_side = first..simple.tables.len();
                 simple.add(ctx, &join.relation, Some(on))?;
+                if matches!(join.join_operator, Left(_) | LeftOuter(_)) && simple.tables.len() > left_side.end {
+                    simple.left_sides.push(left_side);
+                }
             }
         }
         if simple.tables.is_empty() { has("no table") } else { Ok(simple) }
@@ -231,19 +260,21 @@ impl<'a> Simple<'a> {
         Ok(())
     }
 
-    fn of_view(&self, has_limits: bool) -> Result<Shape, Why> {
+    fn of_view(&self, limits: &[TimeLimit]) -> Result<Shape, Why> {
         if has_expr(self.query, is_subquery) {
             return Err("the query has a subquery".to_string());
         }
-        if has_limits && print_exactly(self.query).is_none() {
+        let is_printable = print_exactly(self.query).is_some();
+        if !limits.is_empty() && !is_printable {
             return Err("the query compares with the present time, and cannot be rewritten".to_string());
         }
-        if self.tables.len() > 1 {
-            return Err("the query has a join".to_string());
+        let joins = (self.tables.len() > 1).then(|| self.find_joins(is_printable)).transpose()?;
+        if joins.as_ref().is_some_and(|joins| limits.iter().any(|limit| joins.outer.contains_key(&limit.table))) {
+            return Err("the query compares the present time with the right side of a left join".to_string());
         }
         let distinct = self.select.distinct == Some(Distinct::Distinct);
         let all = || (0..self.planned.columns.len()).collect::<Vec<_>>();
-        let key = match (self.aggregates, distinct) {
+        let mut key = match (self.aggregates, distinct) {
             (true, true) => return Err("the query has DISTINCT over groups".to_string()),
             (true, false) => self.groups()?,
             (false, _) => all(),
@@ -253,8 +284,11 @@ impl<'a> Simple<'a> {
             return Err(format!("rows cannot be found again by column {} of type {}", column.name, column.ty));
         }
         if !self.aggregates && !distinct {
-            return Ok(Shape::Rows);
+            return Ok(Shape::Rows { joins });
         }
+        // Changed groups are read by their first key, which works only for integers and text.
+        key.sort_by_key(|place| is_time(&self.planned.columns[*place].ty));
+        let bucket = key.iter().find_map(|place| self.find_bucket(*place)).filter(|_| is_printable);
         let merger = |place| if key.contains(&place) { Some("") } else { merger(self.item(place)?) };
         let merged_by = all().into_iter().map(merger).collect::<Option<_>>().filter(|_| self.select.having.is_none());
         let unfiltered = self.select.having.as_ref().map(|_| {
@@ -262,7 +296,48 @@ impl<'a> Simple<'a> {
             print_exactly(&ast::Query { body, ..self.query.clone() }).ok_or("the query has HAVING")
         });
         let unfiltered = unfiltered.transpose()?;
-        Ok(Shape::Groups { key, merged_by, unfiltered })
+        Ok(Shape::Groups { key, merged_by, unfiltered, bucket, joins })
+    }
+
+    /// Conditions can be added to the query only if it `is_printable`.
+    fn find_joins(&self, is_printable: bool) -> Result<Joins, Why> {
+        let mut names = BTreeSet::new();
+        if let Some((name, ..)) = self.tables.iter().find(|(name, ..)| !names.insert(name)) {
+            return Err(format!("the query has two tables named {name}"));
+        }
+        let find_key = |left_side: &Range<usize>| {
+            let (_, table, on) = &self.tables[left_side.end];
+            let is_key = |column: &Column| self.find_type(column).is_some_and(can_be_key);
+            let mut pairs = on.map(|on| self.equalities(left_side.end, on)).unwrap_or_default();
+            pairs.retain(|(right, left)| is_printable && left_side.contains(&left.0) && is_key(left) && is_key(right));
+            let key = pairs.into_iter().map(|((_, right), left)| JoinKey { left: self.qualify(&left), right });
+            (table.id, key.collect())
+        };
+        Ok(Joins { outer: self.left_sides.iter().map(find_key).collect() })
+    }
+
+    fn find_bucket(&self, place: usize) -> Option<TimeBucket> {
+        let time = match self.item(place)? {
+            Expr::Cast { expr, data_type: ast::DataType::Date, .. } => expr,
+            Expr::Function(ast::Function { name, args: FunctionArguments::List(list), .. })
+                if matches!(last(name).as_str(), "date_trunc" | "date_bin" | "time_bucket") && name.0.len() == 1 =>
+            {
+                let FunctionArg::Unnamed(FunctionArgExpr::Expr(time)) = list.args.get(1)? else { return None };
+                time
+            }
+            other => other,
+        };
+        let column = self.column(time).filter(|_| is_time(&self.planned.columns[place].ty))?;
+        let ty = self.find_type(&column).filter(|ty| is_time(ty))?.base().plain();
+        Some(TimeBucket { place, time: self.qualify(&column), ty })
+    }
+
+    fn find_type(&self, (table, name): &Column) -> Option<&SqlType> {
+        self.tables[*table].1.column(name).map(|column| &column.ty)
+    }
+
+    fn qualify(&self, (table, name): &Column) -> String {
+        format!("{}.{}", ident(&self.tables[*table].0), ident(name))
     }
 
     fn of_segment(&self, ctx: &QueryContext, key: &[String]) -> Result<Shape, Why> {
@@ -358,7 +433,7 @@ impl<'a> Simple<'a> {
         let places = groups
             .iter()
             .map(|group| place(group).ok_or_else(|| format!("the query groups by {group} and does not show it")));
-        Ok(places.collect::<Result<std::collections::BTreeSet<_>, _>>()?.into_iter().collect())
+        Ok(places.collect::<Result<BTreeSet<_>, _>>()?.into_iter().collect())
     }
 
     /// The expression of a result column; `None` at or after a `*`.

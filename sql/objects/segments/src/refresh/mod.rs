@@ -7,6 +7,7 @@
 
 mod changes;
 mod clock;
+mod difference;
 pub(crate) mod freeze;
 pub(crate) mod incremental;
 pub mod restored;
@@ -91,6 +92,18 @@ struct Delta {
     table: TableId,
     arrived: Arc<TableSnapshot>,
     departed: Option<Arc<TableSnapshot>>,
+    /// The last log entry that the refresh saw, and the table's state then.
+    since: Index,
+    then: Mark,
+}
+
+impl Delta {
+    /// The table as the last refresh saw it. None if some of those rows are no longer stored.
+    async fn read_earlier(&self, ctx: &QueryContext) -> Result<Option<Arc<TableSnapshot>>> {
+        let Some(table) = ctx.snapshot.tables.get(&self.table) else { return Ok(None) };
+        let earlier = ctx.database.engine.read_earlier(&ctx.snapshot, table, self.since, self.then.next_row).await?;
+        Ok(earlier.filter(|earlier| earlier.rows() == self.then.rows).map(Arc::new))
+    }
 }
 
 /// Refreshes a segment or materialized view as its owner.
@@ -154,9 +167,13 @@ pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -
         }
         (_, changes) => {
             let view = view::View { table: steps.table(object.def.table())?.def.clone(), query: &after.query, frozen };
-            match changes {
+            let is_amended = match changes {
                 Some(changes) => Box::pin(view.amend(&mut steps, &shape, changes)).await?,
-                None => Box::pin(view.replace(&mut steps)).await?,
+                None => false,
+            };
+            if !is_amended {
+                (after.incremental, after.full_at) = (false, ctx.now_us);
+                Box::pin(view.replace(&mut steps)).await?;
             }
         }
     }
@@ -168,6 +185,8 @@ pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -
 async fn deltas(ctx: &QueryContext, object: &Object, before: &Refreshed) -> Result<Option<Vec<Delta>>> {
     let (engine, since) = (&ctx.database.engine, Index(before.index));
     let mut deltas = Vec::new();
+    let is_large = |table: &Mark| table.rows > DELTA_ROWS;
+    let is_large_view = object.def.kind != ObjectKind::Segment && before.sources.values().any(is_large);
     for oid in object.def.reads.iter().filter(|oid| !is_routine(&ctx.snapshot.catalog, **oid)) {
         let Some(table) = ctx.snapshot.tables.get(&TableId(*oid)) else { return Ok(None) };
         let Some((then, now)) = before.sources.get(oid).zip(Mark::of(table)) else { return Ok(None) };
@@ -179,11 +198,15 @@ async fn deltas(ctx: &QueryContext, object: &Object, before: &Refreshed) -> Resu
         if then.version != now.version || arrived.rows() + gone > DELTA_ROWS.max(now.rows / DELTA_ONE_IN) {
             return Ok(None);
         }
+        // The lost rows of a small table have joined about the same share of a large one.
+        if is_large_view && !is_large(then) && gone > then.rows / DELTA_ONE_IN {
+            return Ok(None);
+        }
         let departed = if gone > 0 { engine.departed(&ctx.snapshot, table, since, then.next_row).await? } else { None };
         if departed.as_ref().map_or(0, TableSnapshot::rows) != gone {
             return Ok(None);
         }
-        deltas.push(Delta { table: table.def.id, arrived, departed: departed.map(Arc::new) });
+        deltas.push(Delta { table: table.def.id, arrived, departed: departed.map(Arc::new), since, then: *then });
     }
     Ok(Some(deltas))
 }

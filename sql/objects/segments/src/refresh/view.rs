@@ -10,16 +10,18 @@ use sightline_storage::catalog::{TableDef, TableKind};
 use sightline_syntax::parser;
 use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
-use sqlparser::ast::SetExpr;
 
 use super::changes::Changes;
-use super::clock::fix_clock;
+use super::clock::write_time;
+use super::difference::{Difference, add_condition, select_all};
 use super::freeze::Frozen;
-use super::incremental::Shape;
+use super::incremental::{Shape, TimeBucket};
 use super::{numbered, pairwise};
 
 /// NULL is a group like any other.
 const SAME: &str = "IS NOT DISTINCT FROM";
+/// A bucket and the times in it may be in different time zones.
+const ZONE_MARGIN_SECONDS: i64 = 2 * 86_400;
 
 /// Rejects a view whose `*` now expands to different columns at the positions of the stored ones.
 pub(crate) fn check_columns(ctx: &QueryContext, view: &Object) -> Result<()> {
@@ -60,45 +62,52 @@ impl View<'_> {
         Ok(())
     }
 
-    /// Replaces the rows that the changes touch.
-    pub(super) async fn amend(&self, steps: &mut Steps, shape: &Shape, changes: &Changes) -> Result<()> {
+    /// Replaces the rows that the changes touch. False, with nothing changed, if the refresh has to be a full one.
+    pub(super) async fn amend(&self, steps: &mut Steps, shape: &Shape, changes: &Changes) -> Result<bool> {
         let all = (0..self.table.columns.len()).collect::<Vec<_>>();
-        let (key, unfiltered) = match shape {
-            Shape::Groups { key, unfiltered, .. } => (key, unfiltered.as_deref().unwrap_or(self.query)),
-            Shape::Rows => (&all, self.query),
-            Shape::Partitions { key } => return self.amend_partitions(steps, key, changes).await,
+        let (key, unfiltered, joins) = match shape {
+            Shape::Groups { key, unfiltered, joins, .. } => (key, unfiltered.as_deref().unwrap_or(self.query), joins),
+            Shape::Rows { joins } => (&all, self.query, joins),
+            Shape::Partitions { key } => return self.amend_partitions(steps, key, changes).await.map(|()| true),
             Shape::Whole(_) | Shape::Keys { .. } => {
                 return Err(Error::internal("a view has the shape of something else"));
             }
         };
-        let (came, went) = self.evaluate_changes(steps, unfiltered, changes, matches!(shape, Shape::Rows)).await?;
+        let (select, rows) = (|query: &str| self.select_open(query), steps.table(self.table.id)?.rows());
+        let difference = Difference::compute(steps, (unfiltered, joins.as_ref()), changes, &select, rows).await?;
+        let Some(Difference { gained, lost }) = difference else { return Ok(false) };
         steps.phase("computing", None);
-        let touching = [Some(&came).filter(|_| !matches!(shape, Shape::Rows)), went.as_ref()];
-        let touching = touching.into_iter().flatten().collect::<Vec<_>>();
+        let touching = lost.iter().chain(gained.iter().filter(|_| matches!(shape, Shape::Groups { .. })));
+        let touching = touching.collect::<Vec<_>>();
         if touching.is_empty() {
-            steps.rows = steps.insert(&self.table, &format!("SELECT * FROM {came}")).await?;
-            return Ok(());
+            if !gained.is_empty() {
+                steps.rows = steps.insert(&self.table, &select_all(&gained)).await?;
+            }
+            return Ok(true);
         }
         let touched = touched(steps, key, &touching).await?;
-        let old =
+        let mut grown =
             select_touched(&by_places(&self.table, &format!("SELECT * FROM {}", named(self.table.id))), key, &touched);
-        let new = match (shape, &went) {
-            // Identical rows are indistinguishable: delete them all, and reinsert those that remain.
-            (Shape::Rows, Some(went)) => {
-                format!("({old} EXCEPT ALL SELECT * FROM {went}) UNION ALL SELECT * FROM {came}")
-            }
-            (Shape::Groups { merged_by: Some(by), .. }, None) if changes.crossed.is_empty() => {
+        grown.extend((!gained.is_empty()).then(|| format!(" UNION ALL {}", select_all(&gained))));
+        let new = match shape {
+            Shape::Groups { merged_by: Some(by), .. } if lost.is_empty() => {
                 let merged =
                     by.iter().enumerate().map(|(place, by)| format!("{by}(q.c{place})")).collect::<Vec<_>>().join(", ");
                 let keys = numbered("q.c", key.iter().copied()).join(", ");
                 let groups = if key.is_empty() { keys } else { format!(" GROUP BY {keys}") };
-                format!("SELECT {merged} FROM ({old} UNION ALL SELECT * FROM {came}) AS q{groups}")
+                format!("SELECT {merged} FROM ({grown}) AS q{groups}")
             }
-            _ => self.compute_touched(steps, key, &touched)?,
+            Shape::Groups { bucket: Some(bucket), .. } => {
+                let query = self.skip_earlier_buckets(steps, bucket, &touched).await?;
+                self.compute_touched(steps, &query, key, &touched)?
+            }
+            Shape::Groups { .. } => self.compute_touched(steps, self.query, key, &touched)?,
+            // Identical rows are indistinguishable: delete them all, and reinsert those that remain.
+            _ => format!("({grown}) EXCEPT ALL ({})", select_all(&lost)),
         };
         self.delete(steps, &touched, key).await?;
         steps.rows = steps.insert(&self.table, &new).await?;
-        Ok(())
+        Ok(true)
     }
 
     async fn amend_partitions(&self, steps: &mut Steps, key: &[(usize, String)], changes: &Changes) -> Result<()> {
@@ -107,49 +116,23 @@ impl View<'_> {
         let touched = changes.hold_keys(steps, |_| items.clone()).await?;
         steps.phase("computing", None);
         let key = key.iter().map(|(place, _)| *place).collect::<Vec<_>>();
-        let new = self.compute_touched(steps, &key, &touched)?;
+        let new = self.compute_touched(steps, self.query, &key, &touched)?;
         self.delete(steps, &touched, &key).await?;
         steps.rows = steps.insert(&self.table, &new).await?;
         Ok(())
     }
 
-    /// What `query` returns now for the new rows, and what it returned at the last refresh for the old ones, if anything. A row
-    /// that a time limit has moved across is both. Only with `is_exact` is each counted just once.
-    async fn evaluate_changes(
-        &self,
-        steps: &mut Steps,
-        query: &str,
-        changes: &Changes,
-        is_exact: bool,
-    ) -> Result<(Held, Option<Held>)> {
-        let then = match changes.then_us {
-            Some(at_us) => fix_clock(parser::query(query)?, at_us)?.to_string(),
-            None => query.to_string(),
-        };
-        let (delta, mut sides) = (changes.deltas.first(), Vec::new());
-        for (query, rows) in
-            [(query, delta.map(|d| &d.arrived)), (then.as_str(), delta.and_then(|d| d.departed.as_ref()))]
-        {
-            let mut side = match rows {
-                Some(rows) => Some(steps.hold_over(rows, &self.select_open(query)).await?),
-                None => None,
-            };
-            if let Some(condition) = changes.crossed.values().next() {
-                let crossed = self.select_open(&add_condition(query, condition)?);
-                let mut sql = format!("({crossed})");
-                if let Some(delta) = delta.filter(|_| is_exact) {
-                    sql = format!(
-                        "({sql} EXCEPT ALL SELECT * FROM {})",
-                        steps.hold_over(&delta.arrived, &crossed).await?
-                    );
-                }
-                sql.extend(side.map(|side| format!(" UNION ALL SELECT * FROM {side}")));
-                side = Some(steps.hold(&sql).await?);
-            }
-            sides.push(side);
-        }
-        let (went, came) = (sides.pop().flatten(), sides.pop().flatten());
-        Ok((came.ok_or_else(|| Error::internal("a refresh has no changes"))?, went.filter(|went| went.rows() > 0)))
+    /// The query with a lower bound on its time column, by which scans skip the rows before the touched buckets.
+    async fn skip_earlier_buckets(&self, steps: &Steps, bucket: &TimeBucket, touched: &Held) -> Result<String> {
+        let start = format!("c{}", bucket.place);
+        let is_ordinary = format!("{start} BETWEEN '1000-01-01' AND '9000-01-01'");
+        let sql = format!(
+            "SELECT count(*) FILTER (WHERE ({is_ordinary}) IS NOT TRUE), \
+             coalesce(extract(epoch FROM min({start}) FILTER (WHERE {is_ordinary}))::bigint, 0) FROM {touched}"
+        );
+        let [0, seconds] = steps.counts(&sql).await? else { return Ok(self.query.to_string()) };
+        let earliest = write_time((seconds - ZONE_MARGIN_SECONDS) * 1_000_000);
+        add_condition(self.query, &format!("{} >= {earliest}::{}", bucket.time, bucket.ty))
     }
 
     /// The rows of a query that are not frozen.
@@ -159,8 +142,8 @@ impl View<'_> {
     }
 
     /// The query for the current rows with the touched keys.
-    fn compute_touched(&self, steps: &Steps, key: &[usize], touched: &Held) -> Result<String> {
-        let query = self.select_open(self.query);
+    fn compute_touched(&self, steps: &Steps, query: &str, key: &[usize], touched: &Held) -> Result<String> {
+        let query = self.select_open(query);
         let Some(first) = key.first() else { return Ok(query) };
         Ok(format!("{} WHERE {}", select_touched(&query, key, touched), steps.among(&format!("q.c{first}"), touched)?))
     }
@@ -178,16 +161,6 @@ impl View<'_> {
 fn select_touched(rows: &str, key: &[usize], touched: &Held) -> String {
     let [own, theirs] = ["q.c", "t.c"].map(|prefix| numbered(prefix, key.iter().copied()));
     format!("SELECT q.* FROM ({rows}) AS q JOIN {touched} AS t ON {}", pairwise(&own, SAME, &theirs))
-}
-
-/// Adds a condition to the WHERE of a single-SELECT query.
-fn add_condition(query: &str, condition: &str) -> Result<String> {
-    let mut query = parser::query(query)?;
-    if let SetExpr::Select(select) = query.body.as_mut() {
-        let own = select.selection.as_ref().map_or_else(|| "true".to_string(), ToString::to_string);
-        select.selection = Some(parser::parse_expr(&format!("({own}) AND ({condition})"))?);
-    }
-    Ok(query.to_string())
 }
 
 /// The distinct keys of these rows; one row if there is no key.
