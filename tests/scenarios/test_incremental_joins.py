@@ -84,7 +84,8 @@ class Joins(ServerTest):
             tables = self.random.sample(["new orders", "orders", "stores", "regions"], number % 4 + 1)
             self.db.run("; ".join(self.make_change(self.random.choice(tables)) for _ in range(10)))
             if number % 8 == 3:
-                self.db.run("OPTIMIZE TABLE orders; OPTIMIZE TABLE stores")
+                self.db.run("OPTIMIZE TABLE orders")
+                self.db.run("OPTIMIZE TABLE stores")
             incremental += sum(map(self.refresh, VIEWS))
         # A refresh is a full one if compaction has removed the deleted rows.
         self.assertGreater(incremental, 0.75 * rounds * len(VIEWS))

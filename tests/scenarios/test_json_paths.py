@@ -130,8 +130,9 @@ class LikePostgres(ServerTest):
         self.compare()
 
     def test_policies_and_masks(self):
+        self.db.run("OPTIMIZE TABLE t")
         self.db.run(
-            """OPTIMIZE TABLE t; CREATE ROLE reader; GRANT SELECT ON t TO reader;
+            """CREATE ROLE reader; GRANT SELECT ON t TO reader;
             ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON t USING (id % 3 > 0 AND NOT doc ? '名')"""
         )
         # The owner's queries cache the paths of all rows.
