@@ -197,8 +197,8 @@ class Caching(ServerTest):
         self.assertRegex(self.db.error(query), "^42501")
 
     def test_many_paths(self):
-        counts = " + ".join(f"count(doc->>'key {number}')" for number in range(200))
-        self.assertEqual(self.db.run(f"SELECT {counts} + count(doc->>'kind') FROM t WHERE id <= 100"), "100")
+        counts = ", ".join(f"count(doc->>'key {number}')" for number in range(100))
+        self.assertEqual(self.db.run(f"SELECT {counts}, count(doc->>'kind') FROM t WHERE id <= 9"), "0|" * 100 + "9")
 
     def test_a_column_with_the_name_of_a_path(self):
         self.db.run("""ALTER TABLE t ADD "doc->>'kind'" text DEFAULT 'stored'""")

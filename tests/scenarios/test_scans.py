@@ -118,6 +118,17 @@ class Uncached(ServerTest):
 class Cached(Uncached):
     is_cached = True
 
+    def test_the_latest_rows_are_read_first(self):
+        query = "SELECT id, n FROM t WHERE n <> 3 AND note LIKE '%spec' ORDER BY id DESC LIMIT 20"
+        self.db.run("SELECT sum(id + n), max(note) FROM t")
+        self.db.run("SET force_parallel_mode = off")
+        self.assertIn("decoded_chunks_pruned=4,", self.db.run(f"EXPLAIN ANALYZE {query}"))
+        self.compare([query])
+        for first in range(ROWS, ROWS + 27_000, 9000):
+            self.insert(first + 1, first + 9000)
+        self.assertRegex(self.db.run(f"EXPLAIN ANALYZE {query}"), "hot_chunks_pruned=[1-9]")
+        self.compare([query])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -11,6 +11,7 @@ mod extraction;
 pub(crate) mod path;
 mod scan;
 mod sets;
+mod terms;
 #[cfg(test)]
 mod tests;
 mod walk;
@@ -25,6 +26,7 @@ use sightline_types::json::{lexer, number, value};
 pub use self::assign::with_member;
 pub use self::extraction::{Extraction, LeafTest};
 pub(crate) use self::sets::SETS;
+pub use self::terms::{hash_key, list_terms};
 use self::walk::Keys::{Repeated, Unique};
 use crate::udf::Type::{self, Bool, Int4, Json, Jsonb, Text, TextArray, TextArrays};
 use crate::udf::{Form, Function, Returns};

@@ -50,7 +50,7 @@ impl<'a> Cursor<'a> {
 
 /// The position after the closing quote of a string that is open at `at`.
 #[inline]
-fn skip_string(bytes: &[u8], mut at: usize) -> usize {
+pub(super) fn skip_string(bytes: &[u8], mut at: usize) -> usize {
     const ONES: u64 = u64::from_ne_bytes([1; 8]);
     // Only the lowest flag is sure to mark a byte that is zero.
     let flag_zeros = |word: u64| word.wrapping_sub(ONES) & !word & (ONES << 7);

@@ -12,7 +12,7 @@ use hashbrown::HashMap;
 use parking_lot::{Mutex, RwLock};
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 
-use super::index::SortedKeys;
+use super::index::{InvertedIndex, SortedKeys};
 use super::table::{KeyTable, Keyed};
 use crate::budget::{Budget, Hold, Holder, Spare};
 use crate::error::Result;
@@ -39,7 +39,7 @@ pub(crate) struct Kept {
 pub(super) enum What {
     Footer,
     Keys(Keyed),
-    /// The sorted index of the columns with this signature.
+    /// The index of the columns with this signature.
     Index(u64),
     /// A column's values in the block of this number.
     Block(ColumnId, u32),
@@ -50,6 +50,7 @@ pub(super) enum Thing {
     Footer(ArrowReaderMetadata),
     Keys(Arc<KeyTable>),
     Index(Arc<SortedKeys>),
+    InvertedIndex(Arc<InvertedIndex>),
     Values(ArrayRef),
 }
 

@@ -18,6 +18,8 @@ use sightline_passes::lower::short_circuit::guard_plan;
 use sightline_passes::workaround::finished;
 use sightline_types::error::Result;
 
+use crate::index_expressions::attach_key_expressions;
+
 /// Rewrites a plan from the SQL planner before its types are resolved. It sees the plan of a view a second time, inside its reader.
 pub struct FeaturePass(pub fn(LogicalPlan) -> datafusion::common::Result<LogicalPlan>);
 
@@ -46,7 +48,8 @@ impl ExtensionPoint for NodePlanner {}
 /// 57014 if the statement is cancelled; those of optimising its WITH queries.
 pub fn refine(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> Result<LogicalPlan> {
     let mut steps = registry::entries::<PlanRefinement>().iter().flat_map(|steps| [steps.prepare, steps.refine]);
-    steps.try_fold(plan, |plan, step| step(ctx, state, plan)).map_err(from_datafusion)
+    let refined = steps.try_fold(plan, |plan, step| step(ctx, state, plan));
+    refined.and_then(|plan| attach_key_expressions(ctx, plan)).map_err(from_datafusion)
 }
 
 /// Applies the steps whose result can be cached.

@@ -27,7 +27,7 @@ use sightline_passes::interrupt;
 use sightline_passes::lower::short_circuit::{GuardFilters, Guards};
 use sightline_passes::optimize::late_projection::physical_rules;
 use sightline_passes::optimize::tie_order::Ties;
-use sightline_scan::{FuseScans, LateColumns};
+use sightline_scan::{FuseScans, LateColumns, OrderFilteredScans};
 use sightline_storage::budget::{Holder, Sizes};
 use sightline_syntax::statement_cache::StatementCache;
 use sightline_types::error::Result;
@@ -222,7 +222,8 @@ impl PlannerRuntime {
             (feature.physical)(&mut physical);
         }
         let sort_pushdown = physical.iter().position(|rule| rule.name() == "PushdownSort");
-        physical.insert(sort_pushdown.expect("DataFusion has this rule"), Arc::new(LateColumns));
+        let at = sort_pushdown.expect("DataFusion has this rule");
+        physical.splice(at..at, [Arc::new(LateColumns) as PhysicalRule, Arc::new(OrderFilteredScans)]);
         physical.extend([Arc::new(FuseScans) as PhysicalRule, Arc::new(GuardFilters)]);
         let mut builder = SessionStateBuilder::new()
             .with_config(config)

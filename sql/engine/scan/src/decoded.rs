@@ -6,7 +6,6 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, BooleanArray, UInt64Array};
-use arrow::compute::{SortOptions, sort_to_indices};
 use arrow::datatypes::{Schema, SchemaRef};
 use datafusion::common::pruning::PruningStatistics;
 use datafusion::common::{self, Result, ScalarValue};
@@ -190,14 +189,6 @@ impl DecodedPart {
     fn zones(&self, column: usize, range: &Range<usize>) -> Option<Zones> {
         let Needed::Stored(column) = self.columns.get(column)? else { return None };
         Some(column.zones.as_ref()?.slice(range.start, range.len()))
-    }
-
-    /// The chunks of a range, those first that begin the order of a column.
-    pub(crate) fn ordered(&self, column: usize, descending: bool, range: &Range<usize>) -> Option<Vec<usize>> {
-        let zones = self.zones(column, range)?;
-        let bounds = if descending { zones.greatest } else { zones.least };
-        let order = sort_to_indices(&bounds, Some(SortOptions { descending, nulls_first: false }), None).ok()?;
-        Some(order.values().iter().map(|n| range.start + *n as usize).collect())
     }
 }
 

@@ -112,7 +112,7 @@ impl DirectScan<'_> {
         let (def, all) = (&self.snapshot.def, self.snapshot.rows());
         let rows_max = count_rows_worth(left.unwrap_or(all)).min(self.rows_max);
         let sorted = order.map(|(column, _)| self.projection[column]);
-        for lookup in choose_lookups(def, bounds, self.projection, sorted) {
+        for lookup in choose_lookups(def, &[], bounds, self.projection, sorted) {
             // Zone maps that skip most of the table have answered a range as well as an index would.
             if lookup.is_only_range() && left.is_some_and(|left| left < all / 2) {
                 continue;
@@ -121,7 +121,7 @@ impl DirectScan<'_> {
             if let Some(first) = first.as_mut().filter(|_| self.conditions.len() > lookup.count_conditions()) {
                 first.count = first.count.saturating_add(first.count.min(SPARE_ROWS_MAX));
             }
-            let probe = lookup.build_probe(def)?;
+            let probe = lookup.build_probe(def, &[])?;
             let search = engine.indexes().search_table(self.snapshot, parts, &probe, first, rows_max);
             match search.await.map_err(to_datafusion)? {
                 Search::Found(hits) => return Ok(Some(hits)),

@@ -14,11 +14,12 @@ use sightline_functions::error::to_datafusion;
 use sightline_functions::scalars::collect_scalars;
 use sightline_storage::catalog::{IndexDef, TableDef};
 use sightline_storage::column_cache::CHUNK_ROWS;
-use sightline_storage::keys::index::{Condition, Probe, Search};
+use sightline_storage::keys::index::{ComputedKey, Condition, Probe, Search};
 use sightline_storage::parts::Part;
 
 use crate::Request;
 use crate::bounds::Bounds;
+use crate::index_conditions::{KeyExpression, locate_key};
 use crate::zones::has_order;
 
 /// So many rows are scanned as fast as an index finds some.
@@ -108,24 +109,27 @@ pub(crate) struct Lookup<'a> {
 }
 
 /// The lookups that can help, best first. `projection` has the table's position for each column of `bounds`, and `sorted` is the
-/// table's position of a column whose first rows are wanted.
+/// table's position of a column whose first rows are wanted. `expressions` are numbered after the columns.
 pub(crate) fn choose_lookups<'a>(
     def: &TableDef,
+    expressions: &[KeyExpression],
     bounds: Option<&'a Bounds<'_>>,
     projection: &[usize],
     sorted: Option<usize>,
 ) -> Vec<Lookup<'a>> {
     let indexes = def.indexes.iter().filter(|index| matches!(index.method.as_str(), "btree" | "hash"));
-    let mut lookups =
-        indexes.filter_map(|index| Lookup::new(def, index, bounds, projection, sorted)).collect::<Vec<_>>();
+    let mut lookups = indexes
+        .filter_map(|index| Lookup::new(def, expressions, index, bounds, projection, sorted))
+        .collect::<Vec<_>>();
     lookups.sort_by_key(|l| Reverse((l.is_unique, l.count_equalities(), l.is_sorted, l.last.count_bounds())));
     lookups
 }
 
 impl<'a> Lookup<'a> {
-    /// A partial index counts as a whole one, and a key ends before its first expression.
+    /// A partial index counts as a whole one, and a key ends before the first expression that the filter does not have.
     fn new(
         def: &TableDef,
+        expressions: &[KeyExpression],
         index: &IndexDef,
         bounds: Option<&'a Bounds<'_>>,
         projection: &[usize],
@@ -133,9 +137,11 @@ impl<'a> Lookup<'a> {
     ) -> Option<Lookup<'a>> {
         let (mut positions, mut leading, mut last, mut combinations) =
             (Vec::new(), Vec::new(), None::<Constraint<'a>>, 1);
-        for id in index.columns.iter().map_while(|column| column.column()) {
-            let position = def.columns.iter().position(|column| column.id == id)?;
-            let ty = def.columns[position].ty.arrow();
+        for position in index.columns.iter().map_while(|column| locate_key(def, expressions, &column.key)) {
+            let ty = match def.columns.get(position) {
+                Some(column) => column.ty.arrow(),
+                None => expressions[position - def.columns.len()].key.ty.clone(),
+            };
             if !has_order(&ty)
                 || matches!(ty, DataType::Dictionary(..))
                 || last.as_ref().is_some_and(|c| c.values.is_none())
@@ -167,7 +173,7 @@ impl<'a> Lookup<'a> {
         self.count_equalities() == 0 && !self.is_sorted
     }
 
-    pub(crate) fn build_probe(&self, def: &Arc<TableDef>) -> Result<Probe> {
+    pub(crate) fn build_probe(&self, def: &Arc<TableDef>, computed: &[ComputedKey]) -> Result<Probe> {
         let build_array = |values: &Vec<&ScalarValue>| match values[..] {
             [value] => value.to_array(),
             _ => collect_scalars(values.iter().copied().cloned().collect()),
@@ -184,23 +190,22 @@ impl<'a> Lookup<'a> {
             None => Condition::Between(build_bound(self.last.low)?, build_bound(self.last.high)?),
         };
         let leading = self.leading.iter().map(build_array).collect::<Result<Vec<_>>>()?;
-        Probe::new(def, &self.positions, &leading, &last).map_err(to_datafusion)
+        Probe::with_computed(def, computed, &self.positions, &leading, &last).map_err(to_datafusion)
     }
 }
 
 /// For each part, the positions of the rows that an index finds, if there are few. Requests the indexes that are missing.
 pub(crate) fn search_parts(request: &Request<'_>, parts: &[Arc<Part>]) -> Result<Vec<Option<Vec<u32>>>> {
-    let (def, mut found) = (&request.snapshot.def, vec![None; parts.len()]);
+    let (def, conditions, mut found) = (&request.snapshot.def, &request.index_conditions, vec![None; parts.len()]);
     let mut open = (0..parts.len()).filter(|n| parts[*n].meta.rows > SCAN_ROWS_MAX).collect::<Vec<_>>();
-    let may_help = !def.indexes.is_empty() && !open.is_empty();
-    let Some((indexes, predicate)) = request.indexes.zip(request.predicate.as_ref()).filter(|_| may_help) else {
+    let Some((indexes, predicate)) = request.indexes.zip(request.predicate.as_ref()).filter(|_| !open.is_empty())
+    else {
         return Ok(found);
     };
-    let bounds = Bounds::all([predicate], request.schema);
-    for lookup in choose_lookups(def, bounds.as_ref(), &Vec::from_iter(0..def.columns.len()), None) {
-        let (probe, mut is_missing) = (lookup.build_probe(def)?, false);
-        let searched = open.iter().map(|n| &parts[*n]).collect::<Vec<_>>();
-        open.retain(|n| match indexes.search_part(&parts[*n], &probe, count_rows_worth(parts[*n].meta.rows)) {
+    // Searches the parts that no earlier index has answered, and returns them if an index is missing.
+    let mut search = |search_part: &dyn Fn(&Part, usize) -> Search<Vec<u32>>| {
+        let (searched, mut is_missing) = (open.iter().map(|n| &parts[*n]).collect::<Vec<_>>(), false);
+        open.retain(|n| match search_part(&parts[*n], count_rows_worth(parts[*n].meta.rows)) {
             Search::Found(positions) => {
                 found[*n] = Some(positions);
                 false
@@ -211,8 +216,20 @@ pub(crate) fn search_parts(request: &Request<'_>, parts: &[Arc<Part>]) -> Result
                 false
             }
         });
-        if is_missing {
+        is_missing.then_some(searched)
+    };
+    let (predicate, schema) = conditions.predicate.as_ref().map_or((predicate, request.schema), |(p, s)| (p, s));
+    let (bounds, keys) = (Bounds::all([predicate], schema), conditions.list_keys());
+    let positions = Vec::from_iter(0..def.columns.len() + keys.len());
+    for lookup in choose_lookups(def, conditions.expressions, bounds.as_ref(), &positions, None) {
+        let probe = lookup.build_probe(def, &keys)?;
+        if let Some(searched) = search(&|part, rows_max| indexes.search_part(part, &probe, rows_max)) {
             indexes.request(&searched, &probe);
+        }
+    }
+    for probe in &conditions.term_probes {
+        if let Some(searched) = search(&|part, rows_max| indexes.search_terms(part, probe, rows_max)) {
+            indexes.request_terms(&searched, probe);
         }
     }
     Ok(found)

@@ -27,10 +27,12 @@ mod extracted;
 mod filter;
 mod fused;
 mod index;
+mod index_conditions;
 mod late;
 mod memory;
 pub mod meter;
 mod places;
+mod ranked;
 mod reader;
 mod source;
 mod statistics;
@@ -74,11 +76,14 @@ use self::decoded::DecodedParts;
 pub use self::extracted::ExtractedColumn;
 use self::extracted::ExtractedColumns;
 pub use self::fused::FuseScans;
+use self::index_conditions::IndexConditions;
+pub use self::index_conditions::KeyExpression;
 pub use self::late::LateColumns;
 use self::memory::{HotExtension, HotRun};
 use self::meter::ReadMeter;
 use self::places::with_places;
 pub use self::places::{Place, Places};
+pub use self::ranked::OrderFilteredScans;
 use self::reader::CountedReaders;
 pub use self::reader::{PartReaders, describe_file};
 use self::source::{Contents, HybridSource};
@@ -119,6 +124,7 @@ pub(crate) struct Request<'a> {
     /// Decoded columns of parts, if they are kept.
     pub(crate) columns: Option<&'a Arc<ColumnCache>>,
     pub(crate) indexes: Option<&'a Indexes>,
+    pub(crate) index_conditions: IndexConditions<'a>,
     /// Counts what is read; none for a scan that nobody runs in a statement.
     pub(crate) memory: Option<&'a Arc<dyn MemoryPool>>,
     pub(crate) meter: Option<&'a Arc<dyn ReadMeter>>,

@@ -6,8 +6,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{RecordBatch, RecordBatchOptions};
+use arrow::compute::{SortOptions, sort_to_indices};
 use arrow::datatypes::SchemaRef;
-use datafusion::common::{HashSet, Result, ScalarValue, internal_datafusion_err};
+use datafusion::common::pruning::PruningStatistics;
+use datafusion::common::{Column, HashSet, Result, ScalarValue, internal_datafusion_err};
 use datafusion::datasource::listing::PartitionedFile;
 use datafusion::datasource::physical_plan::{FileSource, ParquetSource};
 use datafusion::physical_expr::expressions::DynamicFilterTracking;
@@ -317,7 +319,10 @@ impl Cursor {
         let range = self.morsel.range.clone();
         while self.done < range.len() {
             let chunk = self.order.as_ref().map_or(range.start + self.done, |order| order[self.done]);
-            if self.done > 0 && self.done.is_multiple_of(RECHECK_CHUNKS) && self.filter_moved() {
+            // In the order of a TopK, the first few chunks decide.
+            let is_due =
+                self.done.is_multiple_of(RECHECK_CHUNKS) || (self.order.is_some() && self.done < RECHECK_CHUNKS);
+            if self.done > 0 && is_due && self.filter_moved() {
                 self.prune();
             }
             self.done += 1;
@@ -376,9 +381,23 @@ impl MemoryMorsel {
         (0..batch.num_rows()).step_by(BATCH_ROWS_MAX).map(block).collect()
     }
 
+    /// The chunks of the range, those first that begin the order of a column.
     fn order(&self) -> Option<Vec<usize>> {
-        let (Some(first), Rows::Part(part)) = (&self.scan.first, &self.rows) else { return None };
-        let (column, _) = self.scan.need_schema.column_with_name(&first.column)?;
-        part.ordered(column, first.descending, &self.range)
+        let MemoryMorsel { scan, rows, range, .. } = self;
+        let &First { ref column, descending } = scan.first.as_ref()?;
+        let column = Column::new_unqualified(column);
+        let find_bounds = |zones: &dyn PruningStatistics| {
+            if descending { zones.max_values(&column) } else { zones.min_values(&column) }
+        };
+        let bounds = match rows {
+            // Rows of a small table that tie come in the order in which they were written.
+            Rows::Hot(run) if !scan.demand.is_ranked || run.rows() <= BATCH_ROWS_MAX => None,
+            Rows::Hot(run) => {
+                find_bounds(&RunZones { chunks: &run.chunks[range.clone()], cache: &run.zones, schema: &scan.schema })
+            }
+            Rows::Part(part) => find_bounds(&DecodedZones { part, range, schema: &scan.need_schema }),
+        };
+        let order = sort_to_indices(&bounds?, Some(SortOptions { descending, nulls_first: false }), None).ok()?;
+        Some(order.values().iter().map(|n| range.start + *n as usize).collect())
     }
 }

@@ -28,6 +28,8 @@ use sightline_types::sql_type::SqlType;
 use crate::ZoneCache;
 use crate::adapter::StoredColumns;
 use crate::extracted::{ExtractedColumn, ExtractedColumns};
+use crate::index::SCAN_ROWS_MAX;
+use crate::index_conditions::{IndexConditions, KeyExpression};
 use crate::meter::ReadMeter;
 
 /// What all tables of a node share. Cheap to clone.
@@ -52,6 +54,8 @@ pub struct Table {
     tenant: TenantId,
     schema: SchemaRef,
     extracted: ExtractedColumns,
+    /// The keys of its indexes that the filter of its scan computes.
+    key_expressions: Arc<[KeyExpression]>,
     objects: Arc<dyn ObjectStore>,
     options: TableOptions,
     /// Columns that the statement may not read.
@@ -75,6 +79,7 @@ impl Table {
             tenant,
             schema,
             extracted,
+            key_expressions: Arc::default(),
             objects,
             options,
             refused: Vec::new(),
@@ -90,6 +95,7 @@ impl Table {
             tenant: self.tenant,
             schema,
             extracted: ExtractedColumns::default(),
+            key_expressions: Arc::default(),
             objects: self.objects.clone(),
             options: self.options.clone(),
             refused: self.refused.clone(),
@@ -114,6 +120,19 @@ impl Table {
             extracted: ExtractedColumns::new(self.schema.fields().len(), columns),
             ..self.clone()
         })
+    }
+
+    /// Whether a scan would search indexes at all.
+    pub fn may_use_indexes(&self) -> bool {
+        // The bytes that a scan of a protected table reads, and its plan, would tell how many hidden rows have a value.
+        !self.is_protected
+            && !self.snapshot.def.indexes.is_empty()
+            && self.snapshot.parts.iter().any(|part| part.meta.rows > SCAN_ROWS_MAX)
+    }
+
+    /// The same rows, for a scan whose filter has these expressions.
+    pub fn with_key_expressions(&self, keys: Vec<KeyExpression>) -> Arc<Table> {
+        Arc::new(Table { key_expressions: keys.into(), ..self.clone() })
     }
 
     /// The same rows, of which some columns may not be read: a scan that needs one fails.
@@ -231,6 +250,7 @@ impl Table {
         filters: &[Expr],
         limit: Option<usize>,
     ) -> Result<crate::Request<'a>> {
+        let indexes = self.options.engine.as_deref().filter(|_| self.may_use_indexes()).map(Engine::indexes);
         Ok(crate::Request {
             snapshot: &self.snapshot,
             schema: &self.schema,
@@ -238,8 +258,11 @@ impl Table {
             store: self.part_store(),
             zones: &self.options.zones,
             columns: self.options.columns.as_ref(),
-            // The bytes that such a scan reads, and its plan, would tell how many hidden rows have a value.
-            indexes: self.options.engine.as_deref().filter(|_| !self.is_protected).map(Engine::indexes),
+            indexes,
+            index_conditions: match indexes {
+                Some(_) => IndexConditions::find(&self.snapshot.def, &self.key_expressions, filters, state)?,
+                None => IndexConditions::default(),
+            },
             memory: self.options.memory.as_ref(),
             meter: self.options.meter.as_ref(),
             projection,

@@ -1,9 +1,10 @@
-//! Sorted indexes, which find rows by equality, by a range, or in order.
+//! Sorted indexes, which find rows by equality, by a range, or in order, and [`inverted`] ones, which find them by terms.
 //!
 //! Each part and each hot chunk has its own ([`sorted`]), in memory only. It is built when a query first wants it, so writes do
 //! no work for it, and it never changes: readers leave out deleted rows. The indexes of parts are built in the background, and
 //! queries scan until they are ready.
 
+mod inverted;
 mod probe;
 mod search;
 mod sorted;
@@ -14,13 +15,17 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use arrow::array::RecordBatch;
 use futures::TryStreamExt;
 use sightline_macros::boxed;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
+pub(crate) use self::inverted::InvertedIndex;
+use self::inverted::TermList;
+pub use self::inverted::{TermLister, TermProbe, Terms};
 use self::probe::KeyColumns;
-pub use self::probe::{Condition, Probe};
+pub use self::probe::{ComputedKey, Condition, KeyFunction, Probe};
 use self::search::{Deleted, Source, find_rows};
 pub use self::search::{FirstRows, Hits};
 use self::sorted::KeyList;
@@ -120,20 +125,42 @@ impl Indexes {
         Search::Found(hits.rows.into_iter().map(|(_, position)| position).collect())
     }
 
+    /// As [`search_part`](Indexes::search_part). Some of the rows may lack the terms.
+    pub fn search_terms(&self, part: &Part, probe: &TermProbe, rows_max: usize) -> Search<Vec<u32>> {
+        let Some(Thing::InvertedIndex(index)) = part.kept().get(What::Index(probe.column.signature)) else {
+            return Search::Unavailable;
+        };
+        let Some(mut positions) = index.find(&probe.terms).filter(|found| found.len() <= rows_max) else {
+            return Search::TooManyRows;
+        };
+        positions.retain(|position| part.deletion.as_ref().is_none_or(|deletion| !deletion.contains(*position)));
+        self.searches.fetch_add(1, Ordering::Relaxed);
+        Search::Found(positions)
+    }
+
+    /// As [`request`](Indexes::request).
+    pub fn request_terms(&self, parts: &[&Arc<Part>], probe: &TermProbe) {
+        self.start_builds(parts, &probe.column);
+    }
+
     /// Starts to build the indexes that a probe needs of these parts, newest first and as many as fit. It does nothing while
     /// another build runs.
     pub fn request(&self, parts: &[&Arc<Part>], probe: &Probe) {
+        self.start_builds(parts, &probe.columns);
+    }
+
+    fn start_builds(&self, parts: &[&Arc<Part>], columns: &KeyColumns) {
         let (Ok(permit), Ok(runtime)) = (self.builder.clone().try_acquire_owned(), Handle::try_current()) else {
             return;
         };
-        let columns = probe.columns.clone();
+        let columns = columns.clone();
         let mut parts = parts.to_vec();
         parts.sort_by_key(|part| std::cmp::Reverse((part.meta.last, part.meta.row_base)));
         let (mut missing, mut bytes) = (Vec::new(), 0);
         for part in parts {
-            let known = find_index(part, &columns);
+            let known = part.kept().get(What::Index(columns.signature)).and_then(|index| measure_index(&index));
             let estimate = part.meta.rows * (columns.estimate_bytes() + size_of::<u32>()) as u64;
-            bytes += known.as_ref().map_or(estimate, |keys| keys.bytes());
+            bytes += known.unwrap_or(estimate);
             if bytes > self.bytes_max() {
                 break;
             }
@@ -167,12 +194,15 @@ impl Indexes {
     /// Builds the index of a part, unless memory is short. It blocks its thread.
     async fn build(&self, part: &Part, columns: &KeyColumns) -> Result<()> {
         let footer = read_footer(&self.store, &part.meta).await?;
-        let names = columns.iter().map(|column| column.stored_name.as_str()).collect::<Vec<_>>();
+        let names = columns.list_inputs().map(|column| column.stored_name.as_str()).collect::<Vec<_>>();
         let mut batches = pin!(pick::rows(&self.store, &part.meta, &footer, &names, 0..part.meta.rows, CHUNK_ROWS)?);
-        let (mut keys, mut holds, mut held) = (KeyList::default(), Vec::new(), 0);
+        let mut builder = match columns.list_terms {
+            Some(list_terms) => Builder::Inverted(TermList::new(list_terms, part.meta.rows as usize)),
+            None => Builder::Sorted(KeyList::default()),
+        };
+        let (mut holds, mut held) = (Vec::new(), 0);
         while let Some(batch) = batches.try_next().await? {
-            keys.extend(&columns.encode(&batch)?)?;
-            let needed = keys.estimate_sort_bytes();
+            let needed = builder.extend(columns, &batch)?.max(held);
             let fits = needed <= 2 * self.keeper.limit();
             let Some(hold) = fits.then(|| self.keeper.memory.try_hold(Holder::Keys, needed - held)).flatten() else {
                 return Ok(());
@@ -180,16 +210,47 @@ impl Indexes {
             holds.push(hold);
             held = needed;
         }
-        if keys.len() as u64 != part.meta.rows {
+        let (rows, index) = builder.finish();
+        drop(holds);
+        if rows as u64 != part.meta.rows {
             return Err(Error::internal("a part has another number of rows than its manifest"));
         }
-        let sorted = keys.sort();
-        drop(holds);
-        let bytes = sorted.bytes();
-        if bytes <= self.bytes_max() {
-            self.keeper.keep(part.kept(), What::Index(columns.signature), Thing::Index(Arc::new(sorted)), bytes);
+        if let Some(bytes) = measure_index(&index).filter(|bytes| *bytes <= self.bytes_max()) {
+            self.keeper.keep(part.kept(), What::Index(columns.signature), index, bytes);
         }
         Ok(())
+    }
+}
+
+/// The index of a part while its rows are read.
+enum Builder {
+    Sorted(KeyList),
+    Inverted(TermList),
+}
+
+impl Builder {
+    /// Returns the most memory that it needs for all rows so far.
+    fn extend(&mut self, columns: &KeyColumns, rows: &RecordBatch) -> Result<u64> {
+        match self {
+            Builder::Sorted(keys) => keys.extend(&columns.encode(rows)?).map(|()| keys.estimate_sort_bytes()),
+            Builder::Inverted(terms) => terms.extend(&columns.evaluate(rows)?[0]).map(|()| terms.bytes()),
+        }
+    }
+
+    /// Also returns the number of rows.
+    fn finish(self) -> (usize, Thing) {
+        match self {
+            Builder::Sorted(keys) => (keys.len(), Thing::Index(Arc::new(keys.sort()))),
+            Builder::Inverted(terms) => (terms.rows(), Thing::InvertedIndex(Arc::new(terms.finish()))),
+        }
+    }
+}
+
+fn measure_index(index: &Thing) -> Option<u64> {
+    match index {
+        Thing::Index(keys) => Some(keys.bytes()),
+        Thing::InvertedIndex(terms) => Some(terms.bytes()),
+        _ => None,
     }
 }
 

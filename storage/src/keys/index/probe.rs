@@ -1,5 +1,7 @@
 //! What is looked for in an index: ranges of keys in Arrow's row format, whose bytes compare as the values do.
 
+use std::fmt;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -8,6 +10,7 @@ use arrow::compute::SortOptions;
 use arrow::datatypes::{DataType, Float32Type, Float64Type};
 use arrow::row::{RowConverter, Rows, SortField};
 
+use super::inverted::TermLister;
 use crate::catalog::{ColumnDef, TableDef};
 use crate::error::{Error, Result};
 use crate::keys::hash::sign_columns;
@@ -18,33 +21,103 @@ const NULL: u8 = 0xFF;
 /// Assumed for an encoded value of variable length.
 const VARIABLE_BYTES: usize = 32;
 
+/// Computes a key from an array for each of its inputs.
+pub type KeyFunction = Arc<dyn Fn(Vec<ArrayRef>) -> Result<ArrayRef> + Send + Sync>;
+
+/// A key that is an expression over columns of its table.
+#[derive(Clone)]
+pub struct ComputedKey {
+    /// The positions of those columns.
+    pub inputs: Vec<usize>,
+    pub ty: DataType,
+    /// Equal only for functions that compute the same.
+    pub signature: u64,
+    pub compute: KeyFunction,
+}
+
+impl fmt::Debug for ComputedKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ComputedKey").field("inputs", &self.inputs).finish_non_exhaustive()
+    }
+}
+
+#[derive(Clone, Debug)]
+enum KeyColumn {
+    /// At this position of the table.
+    Stored(usize),
+    Computed(ComputedKey),
+}
+
 /// The leading columns of an index that a search needs.
 #[derive(Clone, Debug)]
 pub(super) struct KeyColumns {
     def: Arc<TableDef>,
-    positions: Vec<usize>,
+    columns: Vec<KeyColumn>,
+    /// For an inverted index, which has one column.
+    pub(super) list_terms: Option<TermLister>,
     pub(super) signature: u64,
 }
 
 impl KeyColumns {
-    fn new(def: &Arc<TableDef>, positions: &[usize]) -> KeyColumns {
-        let signature = sign_columns(positions.iter().map(|position| &def.columns[*position]));
-        KeyColumns { def: def.clone(), positions: positions.to_vec(), signature }
+    /// `computed` are numbered after the columns of `def`.
+    pub(super) fn new(def: &Arc<TableDef>, computed: &[ComputedKey], positions: &[usize]) -> KeyColumns {
+        let locate = |position: &usize| match position.checked_sub(def.columns.len()) {
+            Some(number) => KeyColumn::Computed(computed[number].clone()),
+            None => KeyColumn::Stored(*position),
+        };
+        let columns = positions.iter().map(locate).collect();
+        let mut key = KeyColumns { def: def.clone(), columns, list_terms: None, signature: 0 };
+        key.signature = sign_columns(key.list_inputs());
+        for (number, column) in key.columns.iter().enumerate() {
+            if let KeyColumn::Computed(computed) = column {
+                key.signature = extend_signature(key.signature, (number, computed.signature));
+            }
+        }
+        key
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &ColumnDef> {
-        self.positions.iter().map(|position| &self.def.columns[*position])
+    pub(super) fn with_terms(self, list_terms: TermLister) -> KeyColumns {
+        KeyColumns { list_terms: Some(list_terms), signature: extend_signature(self.signature, "terms"), ..self }
+    }
+
+    /// The stored columns that the keys are made of.
+    pub(super) fn list_inputs(&self) -> impl Iterator<Item = &ColumnDef> {
+        let positions = self.columns.iter().flat_map(|column| match column {
+            KeyColumn::Stored(position) => std::slice::from_ref(position),
+            KeyColumn::Computed(computed) => &computed.inputs,
+        });
+        positions.map(|position| &self.def.columns[*position])
+    }
+
+    /// The key columns of rows as they are stored.
+    pub(super) fn evaluate(&self, rows: &RecordBatch) -> Result<Vec<ArrayRef>> {
+        let read = |position: &usize| column_of(&self.def.columns[*position], rows);
+        let evaluate = |column: &KeyColumn| match column {
+            KeyColumn::Stored(position) => read(position),
+            KeyColumn::Computed(key) => (key.compute)(key.inputs.iter().map(read).collect::<Result<_>>()?),
+        };
+        self.columns.iter().map(evaluate).collect()
     }
 
     /// The keys of rows as they are stored.
     pub(super) fn encode(&self, rows: &RecordBatch) -> Result<Rows> {
-        encode(&self.iter().map(|column| column_of(column, rows)).collect::<Result<Vec<_>>>()?)
+        encode(&self.evaluate(rows)?)
     }
 
     /// About the size of one key.
     pub(super) fn estimate_bytes(&self) -> usize {
-        self.iter().map(|column| column.ty.arrow().primitive_width().map_or(VARIABLE_BYTES, |width| width + 1)).sum()
+        let find_width = |column: &KeyColumn| match column {
+            KeyColumn::Stored(position) => self.def.columns[*position].ty.arrow().primitive_width(),
+            KeyColumn::Computed(key) => key.ty.primitive_width(),
+        };
+        self.columns.iter().map(|column| find_width(column).map_or(VARIABLE_BYTES, |width| width + 1)).sum()
     }
+}
+
+fn extend_signature(signature: u64, more: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (signature, more).hash(&mut hasher);
+    hasher.finish()
 }
 
 fn encode(columns: &[ArrayRef]) -> Result<Rows> {
@@ -105,6 +178,20 @@ impl Probe {
     /// # Errors
     /// XX000 if the arguments do not fit together.
     pub fn new(def: &Arc<TableDef>, positions: &[usize], leading: &[ArrayRef], last: &Condition) -> Result<Probe> {
+        Probe::with_computed(def, &[], positions, leading, last)
+    }
+
+    /// As [`new`](Probe::new), where `computed` are numbered after the columns of `def`.
+    ///
+    /// # Errors
+    /// As for [`new`](Probe::new).
+    pub fn with_computed(
+        def: &Arc<TableDef>,
+        computed: &[ComputedKey],
+        positions: &[usize],
+        leading: &[ArrayRef],
+        last: &Condition,
+    ) -> Result<Probe> {
         if positions.len() != leading.len() + 1 {
             return Err(Error::internal("a probe needs a condition for each column"));
         }
@@ -131,9 +218,9 @@ impl Probe {
                 .collect()
         };
         let has_nulls = matches!(last, Condition::Between(Bound::Unbounded, Bound::Unbounded))
-            && !def.columns[positions[leading.len()]].not_null;
+            && def.columns.get(positions[leading.len()]).is_none_or(|column| !column.not_null);
         Ok(Probe {
-            columns: KeyColumns::new(def, positions),
+            columns: KeyColumns::new(def, computed, positions),
             values: combine(&suffixes),
             nulls: if has_nulls { combine(&[(vec![NULL], vec![NULL, NULL])]) } else { Vec::new() },
         })

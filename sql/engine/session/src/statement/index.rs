@@ -4,6 +4,7 @@
 //! no tree beside them.
 
 mod create;
+mod limits;
 pub(super) mod method;
 mod unique;
 

@@ -25,9 +25,9 @@ use sightline_syntax::column_names::column_name;
 use sightline_syntax::parser::index::{CreateIndex, IndexPart, PartOf};
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
+use super::limits::explain_limits;
 use super::method::{self, Method};
 use super::{check_unique, options, tablespace, too_many};
 use crate::answer::Answer;
@@ -90,27 +90,6 @@ pub(super) async fn run(session: &mut Session, create: &CreateIndex) -> Result<A
         check_unique(&ctx, &old, &made).await?;
     }
     Ok(done("CREATE INDEX"))
-}
-
-/// What to tell about an index for text or vectors that does less than it would in PostgreSQL.
-fn explain_limits(ctx: &QueryContext, table: &TableDef, index: &IndexDef) -> Option<Notice> {
-    let is_tsvector = |ty: &SqlType| ty.extension() == Some(ExtensionType::TsVector);
-    let has_expression =
-        index.columns.iter().any(|c| matches!(&c.key, IndexKey::Expression { ty, .. } if is_tsvector(ty)));
-    let has_column = table.columns.iter().any(|c| is_tsvector(&c.ty) && index.has_column(c.id));
-    let has_parts = ctx.snapshot.tables.get(&table.id).is_some_and(|rows| !rows.parts.is_empty());
-    let (text, detail) = match index.method.as_str() {
-        "hnsw" | "ivfflat" => ("is recorded, but not built", "Vector search is exact, and reads every row."),
-        "gin" | "gist" if has_expression => (
-            "does not speed up searches of an expression",
-            "Store the tsvector in a generated column, and index that column.",
-        ),
-        "gin" | "gist" if has_column && has_parts => {
-            ("does not cover existing parts yet", "OPTIMIZE TABLE rewrites them with the index.")
-        }
-        _ => return None,
-    };
-    Some(Notice::new(SqlState::new("00000"), format!("index \"{}\" {text}", index.name)).detail(detail))
 }
 
 /// The table to index.
