@@ -50,39 +50,83 @@ class Joins(ServerTest):
         stored, wanted = self.db.rows(f"TABLE {name}"), self.db.rows(query)
         self.db.run("COMMIT")
         self.assertCountEqual(stored, wanted, f"{name}, seed {SEED}")
-        return self.db.run(f"SELECT last_refresh_mode FROM sys.matviews_refresh WHERE name = '{name}'") == "incremental"
+        return (
+            self.db.run(
+                f"SELECT last_refresh_mode FROM sys.matviews_refresh WHERE name = '{name}'"
+            )
+            == "incremental"
+        )
 
     def create_views(self, views):
         self.views = views
         for name, query in views.items():
-            self.db.run(f"CREATE MATERIALIZED VIEW {name} REFRESH INCREMENTAL AS {query}")
+            self.db.run(
+                f"CREATE MATERIALIZED VIEW {name} REFRESH INCREMENTAL AS {query}"
+            )
 
     def make_change(self, table):
         pick = self.random.choice
-        store, region, size = pick(range(12)), pick(["'东'", "'west'", "'north'", "NULL"]), pick(range(3))
+        store, region, size = (
+            pick(range(12)),
+            pick(["'东'", "'west'", "'north'", "NULL"]),
+            pick(range(3)),
+        )
         if table == "stores":
             upsert = "ON CONFLICT (store) DO UPDATE SET region = excluded.region, size = excluded.size"
             insert = f"INSERT INTO stores VALUES ({store}, {region}, {size}) {upsert}"
             return pick([insert, insert, f"DELETE FROM stores WHERE store = {store}"])
         if table == "regions":
-            insert = f"INSERT INTO regions VALUES ({region}, {size}, 'manager {store % 4}')"
-            return pick([insert, insert, f"DELETE FROM regions WHERE name = {region} AND size = {size}"])
+            insert = (
+                f"INSERT INTO regions VALUES ({region}, {size}, 'manager {store % 4}')"
+            )
+            return pick(
+                [
+                    insert,
+                    insert,
+                    f"DELETE FROM regions WHERE name = {region} AND size = {size}",
+                ]
+            )
         self.orders += 1
-        at = pick(["NULL", "now()", "now()", *(f"now() - interval '{days} days'" for days in (1, 3, 9, 40))])
+        at = pick(
+            [
+                "NULL",
+                "now()",
+                "now()",
+                *(f"now() - interval '{days} days'" for days in (1, 3, 9, 40)),
+            ]
+        )
         insert = f"INSERT INTO orders VALUES ({self.orders}, nullif({store}, 0), {at}, {pick(range(6))})"
         chosen = f"WHERE id = {pick(range(self.orders))}"
         if table == "new orders":
             return insert
-        return pick([insert, f"DELETE FROM orders {chosen}", f"UPDATE orders SET store = {store}, at = {at} {chosen}"])
+        return pick(
+            [
+                insert,
+                f"DELETE FROM orders {chosen}",
+                f"UPDATE orders SET store = {store}, at = {at} {chosen}",
+            ]
+        )
 
     def test_views_equal_their_queries(self):
         self.db.run("SET TimeZone = 'Asia/Shanghai'")
-        self.db.run("; ".join(self.make_change(table) for table in ["new orders"] * 3 + ["stores", "regions"] for _ in range(9)))
+        self.db.run(
+            "; ".join(
+                self.make_change(table)
+                for table in ["new orders"] * 3 + ["stores", "regions"]
+                for _ in range(9)
+            )
+        )
         self.create_views(VIEWS)
         rounds, incremental = 150 if SOAK else 8, 0
         for number in range(rounds):
-            tables = self.random.sample(["new orders", "orders", "stores", "regions"], number % 4 + 1)
-            self.db.run("; ".join(self.make_change(self.random.choice(tables)) for _ in range(10)))
+            tables = self.random.sample(
+                ["new orders", "orders", "stores", "regions"], number % 4 + 1
+            )
+            self.db.run(
+                "; ".join(
+                    self.make_change(self.random.choice(tables)) for _ in range(10)
+                )
+            )
             if number % 8 == 3:
                 self.db.run("OPTIMIZE TABLE orders")
                 self.db.run("OPTIMIZE TABLE stores")
@@ -91,8 +135,14 @@ class Joins(ServerTest):
         self.assertGreater(incremental, 0.75 * rounds * len(VIEWS))
 
     def test_rows_that_never_met_raise_no_error(self):
-        self.db.run("INSERT INTO stores VALUES (1, 'west', 2); INSERT INTO orders VALUES (1, 1, NULL, 4), (2, 1, NULL, 6)")
-        self.create_views({"shares": "SELECT id, amount / size AS share FROM orders JOIN stores USING (store)"})
+        self.db.run(
+            "INSERT INTO stores VALUES (1, 'west', 2); INSERT INTO orders VALUES (1, 1, NULL, 4), (2, 1, NULL, 6)"
+        )
+        self.create_views(
+            {
+                "shares": "SELECT id, amount / size AS share FROM orders JOIN stores USING (store)"
+            }
+        )
         self.db.run("DELETE FROM orders; UPDATE stores SET size = 0")
         self.assertFalse(self.refresh("shares"))
         self.db.run("INSERT INTO orders VALUES (3, 1, NULL, 1)")
@@ -127,4 +177,6 @@ class Joins(ServerTest):
             "stores LEFT JOIN orders ON orders.store = stores.store AND at > now()",
         ]:
             create = f"CREATE MATERIALIZED VIEW v REFRESH INCREMENTAL AS SELECT count(*) FROM {joined}"
-            self.assertRegex(self.db.error(create), "^0A000 .* cannot be refreshed incrementally")
+            self.assertRegex(
+                self.db.error(create), "^0A000 .* cannot be refreshed incrementally"
+            )

@@ -42,6 +42,7 @@ mod rewrite;
 pub mod routine;
 pub mod runtime;
 mod subquery;
+mod time_ranges;
 pub mod window;
 
 use std::cell::Cell;

@@ -19,6 +19,7 @@ use sightline_passes::workaround::finished;
 use sightline_types::error::Result;
 
 use crate::index_expressions::attach_key_expressions;
+use crate::time_ranges::add_time_ranges;
 
 /// Rewrites a plan from the SQL planner before its types are resolved. It sees the plan of a view a second time, inside its reader.
 pub struct FeaturePass(pub fn(LogicalPlan) -> datafusion::common::Result<LogicalPlan>);
@@ -49,7 +50,8 @@ impl ExtensionPoint for NodePlanner {}
 pub fn refine(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> Result<LogicalPlan> {
     let mut steps = registry::entries::<PlanRefinement>().iter().flat_map(|steps| [steps.prepare, steps.refine]);
     let refined = steps.try_fold(plan, |plan, step| step(ctx, state, plan));
-    refined.and_then(|plan| attach_key_expressions(ctx, plan)).map_err(from_datafusion)
+    let ranged = refined.and_then(|plan| add_time_ranges(plan, ctx.settings.time_zone()));
+    ranged.and_then(|plan| attach_key_expressions(ctx, plan)).map_err(from_datafusion)
 }
 
 /// Applies the steps whose result can be cached.

@@ -62,7 +62,8 @@ pub(super) fn passes_columns(node: &LogicalPlan) -> bool {
         | LogicalPlan::Join(_)
         | LogicalPlan::Limit(_)
         | LogicalPlan::Sort(_)
-        | LogicalPlan::SubqueryAlias(_) => true,
+        | LogicalPlan::SubqueryAlias(_)
+        | LogicalPlan::Window(_) => true,
         LogicalPlan::Extension(extension) => matches!(extension.node.name(), "Barrier" | "SizeHint"),
         _ => false,
     }

@@ -2,7 +2,7 @@
 //!
 //! The scan can then serve them from the column cache, and the documents travel no further than they are needed. The pass goes
 //! down the plan. Each node replaces the paths in its expressions by columns, and demands those of its input. A demand passes
-//! filters, joins, sorts, barriers and projections that leave the documents as they are, but no limit and no mask.
+//! filters, joins, sorts, windows, barriers and projections that leave the documents as they are, but no limit and no mask.
 
 mod demand;
 mod documents;
