@@ -23,9 +23,7 @@ CHANGED_ROWS = 1000
 
 
 def measure_queries(dataset: Dataset) -> None:
-    engines.judge_totals(
-        engines.run(dataset, ["duckdb"], first_runs=True), {"duckdb": 0.8}
-    )
+    engines.judge_totals(engines.run(dataset, ["duckdb"], first_runs=True), {"duckdb": 0.8})
 
 
 def read_export(path: Path) -> list[list[str]]:
@@ -68,19 +66,12 @@ def measure_rollup(dataset: Dataset) -> None:
     ours = engines.Sightline(engines.Sightline.load_directory(dataset))
     try:
         stores = f"SELECT n AS store, 'region ' || n % 12 AS region FROM generate_series(0, {periods_data.STORES}) n"
-        ours.execute(
-            f"CREATE TABLE stores AS {stores};\nALTER TABLE stores ADD PRIMARY KEY (store)"
-        )
+        ours.execute(f"CREATE TABLE stores AS {stores};\nALTER TABLE stores ADD PRIMARY KEY (store)")
         ours.execute(f"CREATE MATERIALIZED VIEW daily AS {ROLLUP}")
         ratios = []
         for _ in range(ROUNDS):
-            ours.execute(
-                f"INSERT INTO orders SELECT * FROM orders ORDER BY ordered_at DESC LIMIT {CHANGED_ROWS}"
-            )
-            refresh, full = (
-                seconds(partial(ours.execute, "REFRESH MATERIALIZED VIEW daily")),
-                ours.best(ROLLUP),
-            )
+            ours.execute(f"INSERT INTO orders SELECT * FROM orders ORDER BY ordered_at DESC LIMIT {CHANGED_ROWS}")
+            refresh, full = seconds(partial(ours.execute, "REFRESH MATERIALIZED VIEW daily")), ours.best(ROLLUP)
             if not answers.equal(ours.rows("TABLE daily"), ours.rows(ROLLUP)):
                 raise SystemExit("bench: the view differs from its query")
             print(f"{refresh:.3f} s to {full:.3f} s; {load()}", flush=True)
@@ -91,19 +82,9 @@ def measure_rollup(dataset: Dataset) -> None:
 
 
 def main() -> None:
-    parts = choose_parts(
-        {"queries": measure_queries, "export": measure_export, "rollup": measure_rollup}
-    )
-    file = generated(
-        CACHE / f"periods-{SCALE:g}" / f"orders-{ROWS}.parquet",
-        HERE / "periods_data.py",
-    )
-    dataset = Dataset(
-        "periods",
-        periods_data.CREATE,
-        {"orders": file},
-        answers.read(HERE / "periods/queries.sql", {}),
-    )
+    parts = choose_parts({"queries": measure_queries, "export": measure_export, "rollup": measure_rollup})
+    file = generated(CACHE / f"periods-{SCALE:g}" / f"orders-{ROWS}.parquet", HERE / "periods_data.py")
+    dataset = Dataset("periods", periods_data.CREATE, {"orders": file}, answers.read(HERE / "periods/queries.sql", {}))
     for measure in parts:
         measure(dataset)
 

@@ -19,10 +19,7 @@ CREATE = """CREATE TABLE orders (
 
 
 def generate_chunk(first: int, count: int, rows: int) -> pa.Table:
-    rng, ids = (
-        np.random.default_rng([made.SEED, first]),
-        np.arange(first, first + count),
-    )
+    rng, ids = np.random.default_rng([made.SEED, first]), np.arange(first, first + count)
     ordered = START + ids * (MICROSECONDS // rows) + rng.integers(0, HOUR_US, count)
     shipped = ordered + (rng.lognormal(3.0, 1.0, count) * HOUR_US).astype(np.int64)
     amount = np.round(rng.lognormal(4.0, 1.0, count), 2)
@@ -30,18 +27,14 @@ def generate_chunk(first: int, count: int, rows: int) -> pa.Table:
     columns = {
         "id": ids,
         "ordered_at": pa.array(ordered).cast(pa.timestamp("us")),
-        "shipped_at": pa.array(shipped, mask=rng.random(count) < 0.05).cast(
-            pa.timestamp("us")
-        ),
+        "shipped_at": pa.array(shipped, mask=rng.random(count) < 0.05).cast(pa.timestamp("us")),
         "due_on": pa.array(due).cast(pa.date32()),
         "store": rng.integers(0, STORES, count).astype(np.int32),
         "customer": made.skewed(rng.random(count), 100_000),
         "channel": made.take(CHANNELS, made.skewed(rng.random(count), len(CHANNELS))),
         "quantity": (1 + made.skewed(rng.random(count), 10)).astype(np.int32),
         "amount": pa.array(amount).cast(pa.decimal128(12, 2)),
-        "cost": pa.array(np.round(amount * rng.uniform(0.4, 0.9, count), 3)).cast(
-            pa.decimal128(13, 3)
-        ),
+        "cost": pa.array(np.round(amount * rng.uniform(0.4, 0.9, count), 3)).cast(pa.decimal128(13, 3)),
     }
     return pa.table(columns)
 

@@ -1,4 +1,4 @@
-"""Joins on inequalities, of 110,000 readings and 30,000 intervals, beside PostgreSQL 15 with indexes on their bounds."""
+"""Joins of 110,000 readings and 30,000 intervals on inequalities, beside PostgreSQL 15 with indexes on the bounds."""
 
 import statistics
 from contextlib import closing
@@ -39,17 +39,12 @@ def compare_servers(ours: Any, theirs: Any) -> None:
             connection.execute(statement)
     ratios = []
     for number, query in chosen(answers.read(HERE / "ranges/queries.sql", {})).items():
-        runs = [
-            partial(fetch_rows, connection, query.text) for connection in (ours, theirs)
-        ]
+        runs = [partial(fetch_rows, connection, query.text) for connection in (ours, theirs)]
         if not answers.equal(runs[0](), runs[1]()):
             raise SystemExit(f"bench: the answers to q{number} differ")
         rounds = [[best(run) for run in runs] for _ in range(ROUNDS)]
         own, peer = (statistics.median(times) for times in zip(*rounds, strict=True))
-        print(
-            f"q{number}: {own * 1000:.1f} ms to {peer * 1000:.1f} ms, {own / peer:.2f}; {load()}",
-            flush=True,
-        )
+        print(f"q{number}: {own * 1000:.1f} ms to {peer * 1000:.1f} ms, {own / peer:.2f}; {load()}", flush=True)
         ratios.append(own / peer)
     verdict("the worst range join to PostgreSQL", max(ratios), 0.3)
 

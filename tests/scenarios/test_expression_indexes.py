@@ -9,8 +9,9 @@ ROWS = """SELECT i, i % 1009, CASE WHEN i % 89 > 0 THEN 'User' || i % 7001 || '@
     timestamp '2026-06-01' + i * interval '1 hour',
     CASE WHEN i % 997 = 0 THEN jsonb_build_array('item ' || i, i, jsonb_build_object('deep', i))
         WHEN i % 991 = 0 THEN to_jsonb('word ' || i) WHEN i % 97 > 0 THEN
-        jsonb_build_object('id', 'A-' || i, 'n', i % 5003, 'price', i % 3001 / 10.0, 'kind', 'k' || i % 3, 'key ' || i % 900, null,
-            'tags', jsonb_build_array('all', E'"名"\\n' || i % 800), 'lines', jsonb_build_array(jsonb_build_object('sku', i % 700)))
+        jsonb_build_object('id', 'A-' || i, 'n', i % 5003, 'price', i % 3001 / 10.0, 'kind', 'k' || i % 3,
+            'key ' || i % 900, null, 'tags', jsonb_build_array('all', E'"名"\\n' || i % 800),
+            'lines', jsonb_build_array(jsonb_build_object('sku', i % 700)))
     END
 FROM generate_series({}, {}) i"""
 INDEXES = [
@@ -61,9 +62,7 @@ class ExpressionIndexes(ServerTest):
         return {"result_cache_size": "0"}
 
     def create_tables(self):
-        self.change(
-            "CREATE TABLE $t (id int, who int, email text, at timestamp, doc jsonb)"
-        )
+        self.change("CREATE TABLE $t (id int, who int, email text, at timestamp, doc jsonb)")
         self.change(f"INSERT INTO $t {ROWS.format(1, COLD_ROWS)}")
         self.change("OPTIMIZE TABLE $t")
         self.db.run("; ".join(f"CREATE INDEX ON e {index}" for index in INDEXES))
@@ -81,12 +80,8 @@ class ExpressionIndexes(ServerTest):
         query = f"SELECT id FROM $t t WHERE {condition} ORDER BY id"
         with self.subTest(condition):
             if is_indexed:
-                wait_for(
-                    lambda: self.count_index_rows(query.replace("$t", "e")) is not None
-                )
-            found, expected = (
-                self.db.rows(query.replace("$t", table)) for table in ("e", "twin")
-            )
+                wait_for(lambda: self.count_index_rows(query.replace("$t", "e")) is not None)
+            found, expected = (self.db.rows(query.replace("$t", table)) for table in ("e", "twin"))
             self.assertEqual(found, expected)
             return found
 
@@ -96,41 +91,24 @@ class ExpressionIndexes(ServerTest):
             self.assertTrue(self.compare(condition), condition)
         for condition in UNHELPED:
             self.compare(condition, is_indexed=False)
-        self.assertEqual(
-            self.count_index_rows(
-                """SELECT id FROM e WHERE doc @> '{"n": 17, "id": "A-17"}'"""
-            ),
-            1,
-        )
+        self.assertEqual(self.count_index_rows("""SELECT id FROM e WHERE doc @> '{"n": 17, "id": "A-17"}'"""), 1)
 
         self.change(f"INSERT INTO $t {ROWS.format(COLD_ROWS + 1, COLD_ROWS + 1000)}")
         self.change("""DELETE FROM $t WHERE doc->>'id' = 'A-1' OR id % 50 = 0""")
-        self.change(
-            """UPDATE $t SET email = 'USER77@example.cn', doc = doc || '{"n": 17}' WHERE doc ? 'key 33'"""
-        )
+        self.change("""UPDATE $t SET email = 'USER77@example.cn', doc = doc || '{"n": 17}' WHERE doc ? 'key 33'""")
         for condition in CONDITIONS:
             self.compare(condition)
 
         self.db.run("PREPARE find (text) AS SELECT id FROM e WHERE doc->>'id' = $1")
-        self.assertEqual(
-            [self.db.run(f"EXECUTE find ('A-{n}')") for n in range(2, 9)],
-            list("2345678"),
-        )
+        self.assertEqual([self.db.run(f"EXECUTE find ('A-{n}')") for n in range(2, 9)], list("2345678"))
         self.assertEqual(self.count_index_rows("EXECUTE find ('A-9')"), 1)
 
-        self.change(
-            "ALTER TABLE $t RENAME email TO address; ALTER TABLE $t ADD email text DEFAULT 'User77@example.cn'"
-        )
+        self.change("ALTER TABLE $t RENAME email TO address; ALTER TABLE $t ADD email text DEFAULT 'User77@example.cn'")
         self.compare("lower(address) = 'user77@example.cn'")
-        self.assertGreater(
-            len(self.compare("lower(email) = 'user77@example.cn'", is_indexed=False)),
-            COLD_ROWS,
-        )
+        self.assertGreater(len(self.compare("lower(email) = 'user77@example.cn'", is_indexed=False)), COLD_ROWS)
 
     def test_a_key_that_fails_for_a_row_leaves_the_scan(self):
-        self.change(
-            f"CREATE TABLE $t AS SELECT i AS id, i::text AS n FROM generate_series(1, {COLD_ROWS}) i"
-        )
+        self.change(f"CREATE TABLE $t AS SELECT i AS id, i::text AS n FROM generate_series(1, {COLD_ROWS}) i")
         self.change("INSERT INTO $t VALUES (0, 'none'); CREATE INDEX ON $t (id)")
         self.change("OPTIMIZE TABLE $t")
         self.change("DELETE FROM $t WHERE id = 0")
@@ -152,9 +130,7 @@ class ExpressionIndexes(ServerTest):
             "USING brin (lower(name))",
         ]:
             self.db.run(f"CREATE INDEX ON t {index}")
-            self.assertRegex(
-                "".join(self.db.notices), "is recorded, but not built", index
-            )
+            self.assertRegex("".join(self.db.notices), "is recorded, but not built", index)
         for index in ["USING gin (tags, doc)", "(name, tags)", "USING brin (name)"]:
             self.db.run(f"CREATE INDEX ON t {index}")
             self.assertEqual(self.db.notices, [], index)

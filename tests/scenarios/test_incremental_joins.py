@@ -10,7 +10,9 @@ TOTALS = "count(*) AS orders, sum(amount) AS amount"
 DAY = "date_trunc('day', at) AS day"
 VIEWS = {
     "daily": f"SELECT {DAY}, region, {TOTALS} FROM orders JOIN stores USING (store) GROUP BY 1, 2",
-    "with_unknown": f"SELECT s.region, {TOTALS}, max(s.size) FROM orders o LEFT JOIN stores s ON s.store = o.store GROUP BY 1",
+    "with_unknown": (
+        f"SELECT s.region, {TOTALS}, max(s.size) FROM orders o LEFT JOIN stores s ON s.store = o.store GROUP BY 1"
+    ),
     "by_store": (
         "SELECT s.store, count(o.id) AS orders, avg(amount), count(DISTINCT at::date) AS days "
         "FROM stores s LEFT JOIN orders o ON o.store = s.store AND amount > 2 GROUP BY 1"
@@ -21,7 +23,7 @@ VIEWS = {
     ),
     "listed": f"SELECT {TOTALS} FROM regions, stores, orders WHERE name = region AND orders.store = stores.store",
     "enriched": "SELECT amount, region FROM orders JOIN stores USING (store)",
-    "padded": "SELECT id, region, manager FROM orders LEFT JOIN stores USING (store) LEFT JOIN regions ON name = region",
+    "padded": "SELECT id, manager FROM orders LEFT JOIN stores USING (store) LEFT JOIN regions ON name = region",
     "orphans": "SELECT DISTINCT o.store FROM orders o LEFT JOIN stores s USING (store) WHERE s.store IS NULL",
     "banded": f"SELECT s.size, {TOTALS} FROM orders JOIN stores s ON amount BETWEEN s.size AND s.size + 1 GROUP BY 1",
     "recent": (
@@ -50,83 +52,41 @@ class Joins(ServerTest):
         stored, wanted = self.db.rows(f"TABLE {name}"), self.db.rows(query)
         self.db.run("COMMIT")
         self.assertCountEqual(stored, wanted, f"{name}, seed {SEED}")
-        return (
-            self.db.run(
-                f"SELECT last_refresh_mode FROM sys.matviews_refresh WHERE name = '{name}'"
-            )
-            == "incremental"
-        )
+        return self.db.run(f"SELECT last_refresh_mode FROM sys.matviews_refresh WHERE name = '{name}'") == "incremental"
 
     def create_views(self, views):
         self.views = views
         for name, query in views.items():
-            self.db.run(
-                f"CREATE MATERIALIZED VIEW {name} REFRESH INCREMENTAL AS {query}"
-            )
+            self.db.run(f"CREATE MATERIALIZED VIEW {name} REFRESH INCREMENTAL AS {query}")
 
     def make_change(self, table):
         pick = self.random.choice
-        store, region, size = (
-            pick(range(12)),
-            pick(["'东'", "'west'", "'north'", "NULL"]),
-            pick(range(3)),
-        )
+        store, region, size = pick(range(12)), pick(["'东'", "'west'", "'north'", "NULL"]), pick(range(3))
         if table == "stores":
             upsert = "ON CONFLICT (store) DO UPDATE SET region = excluded.region, size = excluded.size"
             insert = f"INSERT INTO stores VALUES ({store}, {region}, {size}) {upsert}"
             return pick([insert, insert, f"DELETE FROM stores WHERE store = {store}"])
         if table == "regions":
-            insert = (
-                f"INSERT INTO regions VALUES ({region}, {size}, 'manager {store % 4}')"
-            )
-            return pick(
-                [
-                    insert,
-                    insert,
-                    f"DELETE FROM regions WHERE name = {region} AND size = {size}",
-                ]
-            )
+            insert = f"INSERT INTO regions VALUES ({region}, {size}, 'manager {store % 4}')"
+            return pick([insert, insert, f"DELETE FROM regions WHERE name = {region} AND size = {size}"])
         self.orders += 1
-        at = pick(
-            [
-                "NULL",
-                "now()",
-                "now()",
-                *(f"now() - interval '{days} days'" for days in (1, 3, 9, 40)),
-            ]
-        )
+        at = pick(["NULL", "now()", "now()", *(f"now() - interval '{days} days'" for days in (1, 3, 9, 40))])
         insert = f"INSERT INTO orders VALUES ({self.orders}, nullif({store}, 0), {at}, {pick(range(6))})"
         chosen = f"WHERE id = {pick(range(self.orders))}"
         if table == "new orders":
             return insert
-        return pick(
-            [
-                insert,
-                f"DELETE FROM orders {chosen}",
-                f"UPDATE orders SET store = {store}, at = {at} {chosen}",
-            ]
-        )
+        return pick([insert, f"DELETE FROM orders {chosen}", f"UPDATE orders SET store = {store}, at = {at} {chosen}"])
 
     def test_views_equal_their_queries(self):
         self.db.run("SET TimeZone = 'Asia/Shanghai'")
         self.db.run(
-            "; ".join(
-                self.make_change(table)
-                for table in ["new orders"] * 3 + ["stores", "regions"]
-                for _ in range(9)
-            )
+            "; ".join(self.make_change(table) for table in ["new orders"] * 3 + ["stores", "regions"] for _ in range(9))
         )
         self.create_views(VIEWS)
         rounds, incremental = 150 if SOAK else 8, 0
         for number in range(rounds):
-            tables = self.random.sample(
-                ["new orders", "orders", "stores", "regions"], number % 4 + 1
-            )
-            self.db.run(
-                "; ".join(
-                    self.make_change(self.random.choice(tables)) for _ in range(10)
-                )
-            )
+            tables = self.random.sample(["new orders", "orders", "stores", "regions"], number % 4 + 1)
+            self.db.run("; ".join(self.make_change(self.random.choice(tables)) for _ in range(10)))
             if number % 8 == 3:
                 self.db.run("OPTIMIZE TABLE orders")
                 self.db.run("OPTIMIZE TABLE stores")
@@ -138,11 +98,7 @@ class Joins(ServerTest):
         self.db.run(
             "INSERT INTO stores VALUES (1, 'west', 2); INSERT INTO orders VALUES (1, 1, NULL, 4), (2, 1, NULL, 6)"
         )
-        self.create_views(
-            {
-                "shares": "SELECT id, amount / size AS share FROM orders JOIN stores USING (store)"
-            }
-        )
+        self.create_views({"shares": "SELECT id, amount / size AS share FROM orders JOIN stores USING (store)"})
         self.db.run("DELETE FROM orders; UPDATE stores SET size = 0")
         self.assertFalse(self.refresh("shares"))
         self.db.run("INSERT INTO orders VALUES (3, 1, NULL, 1)")
@@ -151,7 +107,8 @@ class Joins(ServerTest):
     def test_changes_that_need_a_full_refresh(self):
         self.db.run(
             """INSERT INTO stores SELECT n, 'west', 1 FROM generate_series(1, 20) n;
-            INSERT INTO orders SELECT n, CASE WHEN n < 11000 THEN 1 ELSE n % 20 END, now(), 1 FROM generate_series(1, 12000) n"""
+            INSERT INTO orders SELECT n, CASE WHEN n < 11000 THEN 1 ELSE n % 20 END, now(), 1
+            FROM generate_series(1, 12000) n"""
         )
         self.create_views(
             {
@@ -177,6 +134,4 @@ class Joins(ServerTest):
             "stores LEFT JOIN orders ON orders.store = stores.store AND at > now()",
         ]:
             create = f"CREATE MATERIALIZED VIEW v REFRESH INCREMENTAL AS SELECT count(*) FROM {joined}"
-            self.assertRegex(
-                self.db.error(create), "^0A000 .* cannot be refreshed incrementally"
-            )
+            self.assertRegex(self.db.error(create), "^0A000 .* cannot be refreshed incrementally")

@@ -1,4 +1,4 @@
-"""Paths of random `jsonb` documents have PostgreSQL's values, whether the rows are hot, in parts or in the column cache."""
+"""Paths of random `jsonb` documents have PostgreSQL's values, whether the rows are hot, in parts or cached."""
 
 import json
 import os
@@ -14,17 +14,7 @@ QUERIES = 400 if SOAK else 30
 ROWS = 150
 KEYS = ["a", "b", "0", "-1", "it's", "名"]
 SCALARS = ["null", "true", "false", "1", "1.0", "-0.50", "1" + "0" * 45] + [
-    json.dumps(text)
-    for text in (
-        "",
-        "a",
-        "1",
-        "true",
-        "null",
-        "[]",
-        'say "名"\n',
-        "longer than twelve bytes",
-    )
+    json.dumps(text) for text in ("", "a", "1", "true", "null", "[]", 'say "名"\n', "longer than twelve bytes")
 ]
 # `{p}` is a path that returns jsonb, `{t}` and `{u}` return text, and `{c}` is a condition.
 SHAPES = [
@@ -56,67 +46,31 @@ class Generator(random.Random):
         if depth == 0 or pick < 0.3:
             return self.choice(SCALARS)
         if pick < 0.45:
-            return (
-                "["
-                + ", ".join(
-                    self.make_value(depth - 1) for _ in range(self.randrange(4))
-                )
-                + "]"
-            )
+            return "[" + ", ".join(self.make_value(depth - 1) for _ in range(self.randrange(4))) + "]"
         return self.make_object(depth, self.randrange(5))
 
     def make_object(self, depth, members):
         keys = self.choices(KEYS, [8, 4, 1, 1, 1, 1], k=members)
-        return (
-            "{"
-            + ", ".join(
-                f"{json.dumps(key)}: {self.make_value(depth - 1)}" for key in keys
-            )
-            + "}"
-        )
+        return "{" + ", ".join(f"{json.dumps(key)}: {self.make_value(depth - 1)}" for key in keys) + "}"
 
     def make_rows(self, first):
-        documents = (
-            "NULL" if self.random() < 0.05 else quote(self.make_value(3))
-            for _ in range(ROWS)
-        )
-        return ", ".join(
-            f"({number}, {document})"
-            for number, document in enumerate(documents, first)
-        )
+        documents = ("NULL" if self.random() < 0.05 else quote(self.make_value(3)) for _ in range(ROWS))
+        return ", ".join(f"({number}, {document})" for number, document in enumerate(documents, first))
 
     def make_step(self, suffix):
         key = quote(self.choices(KEYS, [8, 4, 1, 1, 1, 1])[0])
-        path = (
-            "ARRAY["
-            + ", ".join(map(quote, self.choices(KEYS[:4], k=self.randrange(3))))
-            + "]::text[]"
-        )
+        path = "ARRAY[" + ", ".join(map(quote, self.choices(KEYS[:4], k=self.randrange(3)))) + "]::text[]"
         return self.choices(
-            [
-                f"->{suffix}{key}",
-                f"->{suffix} {self.randrange(-2, 2)}",
-                f"#>{suffix}{path}",
-            ],
-            [5, 1, 1],
+            [f"->{suffix}{key}", f"->{suffix} {self.randrange(-2, 2)}", f"#>{suffix}{path}"], [5, 1, 1]
         )[0]
 
     def make_path(self):
-        start = self.choice(
-            ["d.doc"] * 4
-            + ["(d.doc)['a']", "(d.doc)[0]", "jsonb_extract_path(d.doc, 'a', '0')"]
-        )
-        return start + "".join(
-            self.make_step("") for _ in range(self.choice([0, 0, 0, 1, 1, 2]))
-        )
+        start = self.choice(["d.doc"] * 4 + ["(d.doc)['a']", "(d.doc)[0]", "jsonb_extract_path(d.doc, 'a', '0')"])
+        return start + "".join(self.make_step("") for _ in range(self.choice([0, 0, 0, 1, 1, 2])))
 
     def make_text(self):
         path = self.make_path()
-        return (
-            f"jsonb_typeof({path})"
-            if self.random() < 0.15
-            else f"({path}{self.make_step('>')})"
-        )
+        return f"jsonb_typeof({path})" if self.random() < 0.15 else f"({path}{self.make_step('>')})"
 
     def make_condition(self):
         path = self.make_path()
@@ -131,22 +85,13 @@ class Generator(random.Random):
 
     def make_query(self, number):
         shape = SHAPES[number % len(SHAPES)]
-        return shape.format(
-            p=self.make_path(),
-            t=self.make_text(),
-            u=self.make_text(),
-            c=self.make_condition(),
-        )
+        return shape.format(p=self.make_path(), t=self.make_text(), u=self.make_text(), c=self.make_condition())
 
 
 class LikePostgres(ServerTest):
     @classmethod
     def settings(cls):
-        return {
-            "result_cache_size": 0,
-            "encryption": "true",
-            "secret_key_command": f"echo {generate_key()}",
-        }
+        return {"result_cache_size": 0, "encryption": "true", "secret_key_command": f"echo {generate_key()}"}
 
     def setUp(self):
         super().setUp()
@@ -177,9 +122,7 @@ class LikePostgres(ServerTest):
         self.db.run("OPTIMIZE TABLE t")
         self.compare()
         self.change(f"INSERT INTO t VALUES {self.generator.make_rows(ROWS)}")
-        self.change(
-            "DELETE FROM t WHERE id % 11 = 0; UPDATE t SET doc = doc->'a' WHERE id % 13 = 0"
-        )
+        self.change("DELETE FROM t WHERE id % 11 = 0; UPDATE t SET doc = doc->'a' WHERE id % 13 = 0")
         self.compare()
         self.db.run("OPTIMIZE TABLE t")
         self.compare()
@@ -187,9 +130,7 @@ class LikePostgres(ServerTest):
     def test_a_column_that_is_younger_than_the_part(self):
         self.db.run("OPTIMIZE TABLE t")
         self.compare()
-        self.change(
-            """ALTER TABLE t DROP doc; ALTER TABLE t ADD doc jsonb DEFAULT '{"a": {"a": 1, "b": "a"}}'"""
-        )
+        self.change("""ALTER TABLE t DROP doc; ALTER TABLE t ADD doc jsonb DEFAULT '{"a": {"a": 1, "b": "a"}}'""")
         self.compare()
 
     def test_policies_and_masks(self):
@@ -201,9 +142,7 @@ class LikePostgres(ServerTest):
         # The owner's queries cache the paths of all rows.
         self.generator.seed(SEED)
         self.compare()
-        self.oracle.run(
-            "DELETE FROM t WHERE (id % 3 > 0 AND NOT doc ? '名') IS NOT TRUE"
-        )
+        self.oracle.run("DELETE FROM t WHERE (id % 3 > 0 AND NOT doc ? '名') IS NOT TRUE")
         self.db.run("SET ROLE reader")
         self.generator.seed(SEED)
         self.compare()
@@ -224,37 +163,26 @@ class Caching(ServerTest):
     def setUp(self):
         super().setUp()
         self.db.run(
-            """CREATE TABLE t AS SELECT i AS id, jsonb_build_object('kind', 'k' || i % 3, 'pad', repeat(md5(i::text), 4),
-                'user', jsonb_build_object('id', i, 'age', CASE WHEN i % 3 = 0 THEN to_jsonb(i % 50) ELSE '"n/a"' END)) AS doc
+            """CREATE TABLE t AS SELECT i AS id, jsonb_build_object('kind', 'k' || i % 3,
+                'pad', repeat(md5(i::text), 4), 'user', jsonb_build_object('id', i,
+                'age', CASE WHEN i % 3 = 0 THEN to_jsonb(i % 50) ELSE '"n/a"' END)) AS doc
             FROM generate_series(1, 20000) i"""
         )
         self.db.run("OPTIMIZE TABLE t")
 
     def count_cached_rows(self, query):
-        return re.search(
-            r"decoded_rows=([\d.]+ ?K?)", self.db.run(f"EXPLAIN ANALYZE {query}")
-        )[1]
+        return re.search(r"decoded_rows=([\d.]+ ?K?)", self.db.run(f"EXPLAIN ANALYZE {query}"))[1]
 
     def test_paths_are_cached_without_their_documents(self):
         query = "SELECT doc->>'kind', sum((doc #>> '{user,id}')::int) FROM t GROUP BY 1 ORDER BY 1"
         self.assertRegex(self.count_cached_rows(query), r"^20\.0+ K")
         self.assertEqual(self.db.run(query), "k0|66663333\nk1|66670000\nk2|66676667")
-        cached = int(
-            self.db.run(
-                "SELECT sum(decoded_bytes) FROM sys.part_columns WHERE column_name = 'doc'"
-            )
-        )
+        cached = int(self.db.run("SELECT sum(decoded_bytes) FROM sys.part_columns WHERE column_name = 'doc'"))
         self.assertTrue(0 < cached < 20000 * 32, cached)
 
         # Other spellings and constants share these columns, and a rare value skips chunks.
-        self.assertRegex(
-            self.count_cached_rows("""SELECT 1 FROM t WHERE doc @> '{"kind": "k2"}'"""),
-            r"^20\.0+ K",
-        )
-        self.assertRegex(
-            self.count_cached_rows("SELECT 1 FROM t WHERE doc->'user'->>'id' = '9995'"),
-            r"^8\.19 K",
-        )
+        self.assertRegex(self.count_cached_rows("""SELECT 1 FROM t WHERE doc @> '{"kind": "k2"}'"""), r"^20\.0+ K")
+        self.assertRegex(self.count_cached_rows("SELECT 1 FROM t WHERE doc->'user'->>'id' = '9995'"), r"^8\.19 K")
 
     def test_a_repeated_lookup_is_cached(self):
         query = "SELECT id FROM t WHERE doc->>'pad' = repeat(md5('77'), 4)"
@@ -264,30 +192,20 @@ class Caching(ServerTest):
     def test_only_rows_that_pass_are_cast(self):
         total = "SELECT sum((doc->'user'->>'age')::int) FROM t"
         for _ in range(2):
-            self.assertEqual(
-                self.db.run(f"{total} WHERE doc->>'kind' = 'k0'"), "163333"
-            )
+            self.assertEqual(self.db.run(f"{total} WHERE doc->>'kind' = 'k0'"), "163333")
             self.assertRegex(self.db.error(total), "^22P02")
 
     def test_a_path_needs_the_privilege_on_its_column(self):
         query = "SELECT count(doc->>'kind') FROM t"
         self.assertEqual(self.db.run(query), "20000")
-        self.db.run(
-            "CREATE ROLE visitor; GRANT SELECT (id) ON t TO visitor; SET ROLE visitor"
-        )
+        self.db.run("CREATE ROLE visitor; GRANT SELECT (id) ON t TO visitor; SET ROLE visitor")
         self.assertRegex(self.db.error(query), "^42501")
 
     def test_many_paths(self):
         counts = ", ".join(f"count(doc->>'key {number}')" for number in range(100))
-        self.assertEqual(
-            self.db.run(f"SELECT {counts}, count(doc->>'kind') FROM t WHERE id <= 9"),
-            "0|" * 100 + "9",
-        )
+        self.assertEqual(self.db.run(f"SELECT {counts}, count(doc->>'kind') FROM t WHERE id <= 9"), "0|" * 100 + "9")
 
     def test_a_column_with_the_name_of_a_path(self):
         self.db.run("""ALTER TABLE t ADD "doc->>'kind'" text DEFAULT 'stored'""")
         self.assertEqual(self.db.run("SELECT max(doc->>'kind') FROM t"), "k2")
-        self.assertEqual(
-            self.db.run("""SELECT max(doc->>'kind'), max("doc->>'kind'") FROM t"""),
-            "k2|stored",
-        )
+        self.assertEqual(self.db.run("""SELECT max(doc->>'kind'), max("doc->>'kind'") FROM t"""), "k2|stored")

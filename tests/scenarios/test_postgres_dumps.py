@@ -61,56 +61,28 @@ class Version18(ServerTest):
     def run_program(self, port, user, program, *arguments, script=None):
         address = {"PGHOST": "127.0.0.1", "PGPORT": str(port), "PGUSER": user}
         command = [self.source.bin / program, *arguments]
-        done = subprocess.run(
-            command,
-            env=os.environ | address,
-            input=script,
-            capture_output=True,
-            check=False,
-        )
+        done = subprocess.run(command, env=os.environ | address, input=script, capture_output=True, check=False)
         self.assertEqual(done.returncode, 0, done.stderr.decode())
         return done.stdout
 
     def take_dump(self, *options):
-        return self.run_program(
-            self.source.port, "postgres", "pg_dump", *options, "postgres"
-        )
+        return self.run_program(self.source.port, "postgres", "pg_dump", *options, "postgres")
 
     def restore_dump(self, program, *options, script=None):
-        self.run_program(
-            self.server.port,
-            "sightline",
-            program,
-            "--dbname",
-            self.tenant,
-            *options,
-            script=script,
-        )
+        self.run_program(self.server.port, "sightline", program, "--dbname", self.tenant, *options, script=script)
 
     def check_restored(self):
         for sql in QUERIES:
             self.assertEqual(self.db.run(sql), self.source.run(sql))
-        self.assertRegex(
-            self.db.error("INSERT INTO shop.orders VALUES ('2026-05-01', 9, 1)"),
-            "^23503 ",
-        )
-        self.assertRegex(
-            self.db.error(
-                "INSERT INTO shop.customers (email) VALUES ('a@example.com')"
-            ),
-            "^23502 ",
-        )
+        self.assertRegex(self.db.error("INSERT INTO shop.orders VALUES ('2026-05-01', 9, 1)"), "^23503 ")
+        self.assertRegex(self.db.error("INSERT INTO shop.customers (email) VALUES ('a@example.com')"), "^23502 ")
 
     def test_a_script_loads_without_an_error(self):
         self.restore_dump("psql", "-XqvON_ERROR_STOP=1", script=self.take_dump())
         self.check_restored()
 
     def test_an_archive_loads_in_one_transaction(self):
-        self.restore_dump(
-            "pg_restore",
-            "--single-transaction",
-            script=self.take_dump("--format=custom"),
-        )
+        self.restore_dump("pg_restore", "--single-transaction", script=self.take_dump("--format=custom"))
         self.check_restored()
 
     def test_an_archive_loads_in_parallel(self):

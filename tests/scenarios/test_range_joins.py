@@ -20,14 +20,8 @@ class RangeJoins(ServerTest):
     def test_few_pairs_are_tested(self):
         for condition, pairs in (
             ("b.since BETWEEN a.since AND a.until", 2 * ROWS - 3),
-            (
-                "b.since >= a.since AND b.since < a.since + interval '90 seconds'",
-                2 * ROWS - 1,
-            ),
-            (
-                "a.since <= b.since AND (a.until IS NULL OR b.since < a.until)",
-                2 * ROWS - 1,
-            ),
+            ("b.since >= a.since AND b.since < a.since + interval '90 seconds'", 2 * ROWS - 1),
+            ("a.since <= b.since AND (a.until IS NULL OR b.since < a.until)", 2 * ROWS - 1),
             ("a.k = b.k AND b.i BETWEEN a.i - 2 AND a.i", 2 * ROWS - 2),
             ("b.since::text BETWEEN a.since::text AND a.since::text", ROWS),
         ):
@@ -35,12 +29,8 @@ class RangeJoins(ServerTest):
                 query = f"SELECT count(*) FROM spans a JOIN spans b ON {condition}"
                 self.assertEqual(self.db.run(query), str(pairs))
                 plan = self.db.run(f"EXPLAIN (ANALYZE, VERBOSE) {query}")
-                count, unit = re.search(
-                    r"tested_pairs=([\d.]+) ?([KM]?)", plan
-                ).groups()
-                self.assertLess(
-                    float(count) * {"": 1, "K": 1e3, "M": 1e6}[unit], 2 * pairs, plan
-                )
+                count, unit = re.search(r"tested_pairs=([\d.]+) ?([KM]?)", plan).groups()
+                self.assertLess(float(count) * {"": 1, "K": 1e3, "M": 1e6}[unit], 2 * pairs, plan)
 
     def test_a_join_without_matches_can_time_out(self):
         self.db.run("CREATE TABLE t AS SELECT i FROM generate_series(1, 200000) i")
@@ -53,9 +43,4 @@ class RangeJoins(ServerTest):
         self.db.run("SET statement_memory_limit = '2MB'")
         # The right side is estimated to be the larger one, so the join buffers the table.
         right = "(SELECT i FROM generate_series(1, 500000) i WHERE i IN (10, 400000)) b"
-        self.assertEqual(
-            self.db.run(
-                f"SELECT count(*) FROM t a JOIN {right} ON a.i BETWEEN b.i - 4 AND b.i + 1"
-            ),
-            "11",
-        )
+        self.assertEqual(self.db.run(f"SELECT count(*) FROM t a JOIN {right} ON a.i BETWEEN b.i - 4 AND b.i + 1"), "11")

@@ -27,27 +27,20 @@ CONDITIONS = [
 
 class TimeRanges(ServerTest):
     def test_parts_are_skipped_and_rows_are_kept(self):
-        self.db.run(
-            "CREATE TABLE t (tz timestamptz, ts timestamp, d date) PARTITION BY (month(ts))"
-        )
+        self.db.run("CREATE TABLE t (tz timestamptz, ts timestamp, d date) PARTITION BY (month(ts))")
         self.db.run(
             """INSERT INTO t SELECT at, at, at FROM generate_series(timestamp '2011-09-20', '2012-02-10', '1 hour') at;
-            INSERT INTO t VALUES (NULL, NULL, NULL), ('infinity', '2011-01-01', 'infinity'), ('-infinity', '2013-01-01', NULL)"""
+            INSERT INTO t VALUES (NULL, NULL, NULL), ('infinity', '2011-01-01', 'infinity'),
+                ('-infinity', '2013-01-01', NULL)"""
         )
         self.db.run("OPTIMIZE TABLE t")
         for zone in ZONES:
             self.db.run(f"SET TimeZone = '{zone}'")
-            counts = ", ".join(
-                f"count(*) FILTER (WHERE {condition})" for condition in CONDITIONS
-            )
-            for condition, expected in zip(
-                CONDITIONS, self.db.rows(f"SELECT {counts} FROM t")[0], strict=True
-            ):
+            counts = ", ".join(f"count(*) FILTER (WHERE {condition})" for condition in CONDITIONS)
+            for condition, expected in zip(CONDITIONS, self.db.rows(f"SELECT {counts} FROM t")[0], strict=True):
                 with self.subTest(condition, zone=zone):
                     query = f"SELECT count(*) FROM t WHERE {condition}"
                     self.assertEqual(self.db.run(query), expected)
                     self.assertNotEqual(expected, "0")
-                    read, stored = re.search(
-                        r"parts=(\d+)/(\d+)", self.db.run(f"EXPLAIN {query}")
-                    ).groups()
+                    read, stored = re.search(r"parts=(\d+)/(\d+)", self.db.run(f"EXPLAIN {query}")).groups()
                     self.assertLess(int(read), int(stored) - 1)

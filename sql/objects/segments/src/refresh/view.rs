@@ -20,7 +20,7 @@ use super::{numbered, pairwise};
 
 /// NULL is a group like any other.
 const SAME: &str = "IS NOT DISTINCT FROM";
-/// A bucket and the times in it may be in different time zones.
+/// Where clocks jump, a bucket may start after some of the times in it.
 const ZONE_MARGIN_SECONDS: i64 = 2 * 86_400;
 
 /// Rejects a view whose `*` now expands to different columns at the positions of the stored ones.
@@ -128,7 +128,8 @@ impl View<'_> {
         let is_ordinary = format!("{start} BETWEEN '1000-01-01' AND '9000-01-01'");
         let sql = format!(
             "SELECT count(*) FILTER (WHERE ({is_ordinary}) IS NOT TRUE), \
-             coalesce(extract(epoch FROM min({start}) FILTER (WHERE {is_ordinary}))::bigint, 0) FROM {touched}"
+             coalesce(extract(epoch FROM min({start}) FILTER (WHERE {is_ordinary})::timestamptz)::bigint, 0) \
+             FROM {touched}"
         );
         let [0, seconds] = steps.counts(&sql).await? else { return Ok(self.query.to_string()) };
         let earliest = write_time((seconds - ZONE_MARGIN_SECONDS) * 1_000_000);
