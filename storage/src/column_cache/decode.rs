@@ -87,7 +87,7 @@ pub(super) async fn decode(
     } else {
         // The part is older than the column: all chunks are slices of one.
         for (position, encoder) in encoders.iter().enumerate() {
-            let value = encoder.compute(&missing_value(column)?)?;
+            let value = encoder.compute(missing_value(column)?)?;
             let all = repeated(&value, CHUNK_ROWS)?;
             if !take(position, held_by(std::slice::from_ref(&all))) {
                 return Ok(None);
@@ -118,7 +118,9 @@ fn decode_row_group(
 ) -> Result<Vec<Vec<Piece>>> {
     for batch in row_group {
         let stored = normalize_nans(converted(batch?.column(0), ty)?);
-        encoders.iter_mut().try_for_each(|encoder| encoder.push(&stored))?;
+        // The last encoder gets the only reference, without which an array cannot shrink.
+        let copies = std::iter::repeat_n(stored, encoders.len());
+        encoders.iter_mut().zip(copies).try_for_each(|(encoder, stored)| encoder.push(stored))?;
     }
     encoders.into_iter().map(Encoder::finish).collect()
 }
@@ -129,11 +131,14 @@ impl Encoder {
         Encoder { derive, is_ordered: has_order(wanted.ty()), texts: Vec::new(), pieces: Vec::new() }
     }
 
-    fn compute(&self, stored: &ArrayRef) -> Result<ArrayRef> {
-        self.derive.as_ref().map_or_else(|| Ok(stored.clone()), |derive| derive(stored))
+    fn compute(&self, stored: ArrayRef) -> Result<ArrayRef> {
+        match &self.derive {
+            Some(derive) => derive(&stored),
+            None => Ok(stored),
+        }
     }
 
-    fn push(&mut self, stored: &ArrayRef) -> Result<()> {
+    fn push(&mut self, stored: ArrayRef) -> Result<()> {
         let array = self.compute(stored)?;
         if *array.data_type() == DataType::Utf8View {
             self.texts.push(array);

@@ -342,7 +342,7 @@ async fn decoded_parts_are_pruned_and_begin_with_what_is_asked_for() {
     let analyzed = explained(&context, sql).await;
     assert!(analyzed.contains("decoded_chunks_pruned=19") && analyzed.contains("decoded_rows=8.19 K"), "{analyzed}");
     let last = explained(&context, "ANALYZE SELECT id, delay FROM t ORDER BY id DESC LIMIT 5").await;
-    assert!(last.contains("decoded_chunks_pruned=12"), "the last chunks are read first: {last}");
+    assert!(last.contains("decoded_chunks_pruned=19"), "only the last chunk is read: {last}");
 }
 
 #[tokio::test]
