@@ -4,8 +4,8 @@
 use crate::audit::AuditBatch;
 use crate::cluster::{
     ANALYSIS_LEVEL, API_LEVEL, CONCURRENT_DDL_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, ClusterChange,
-    DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL, PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL, SOURCES_LEVEL,
-    Tenure,
+    DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL, PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL,
+    SHREDDING_LEVEL, SOURCES_LEVEL, Tenure,
 };
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -266,6 +266,11 @@ impl Op {
     pub fn level(&self) -> u32 {
         match self {
             Op::CreateObject(object) | Op::PutObject(object) => find_kind_level(object.kind),
+            Op::AddParts { parts: add, .. } | Op::Publish { add, .. } | Op::Replace { add, .. }
+                if add.iter().any(|part| part.is_shredded) =>
+            {
+                SHREDDING_LEVEL
+            }
             Op::CreateTable(table) | Op::PutTable(table) if table.has_collations() => CONSTRAINTS_LEVEL,
             Op::CreateType(def) | Op::PutType(def) if def.collation().is_some() => CONSTRAINTS_LEVEL,
             Op::GuardKeys(..) => CONSTRAINTS_LEVEL,

@@ -57,7 +57,9 @@ pub(crate) const FORMAT_SAFEGUARDS: u32 = 12;
 pub(crate) const FORMAT_CONCURRENT_DDL: u32 = 13;
 /// The format with enforced foreign keys and collations.
 pub(crate) const FORMAT_CONSTRAINTS: u32 = 14;
-const FORMAT_VERSION: u32 = FORMAT_CONSTRAINTS;
+/// The format with the paths of `jsonb` documents as columns of parts.
+pub(crate) const FORMAT_SHREDDING: u32 = 15;
+const FORMAT_VERSION: u32 = FORMAT_SHREDDING;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
 const OURS: [&str; 20] = [

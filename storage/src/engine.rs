@@ -191,6 +191,7 @@ impl Engine {
         parts.integrity = Arc::new(Integrity::new(&directory.path, &memory, Box::new(move || damage_clock.now_us())));
         let temporary = directory.temporary()?;
         let published = Arc::new(Published::new(&store.groups, memory.clone(), identity));
+        parts = parts.with_catalog(Arc::<Published>::downgrade(&published));
         let encryption = store.hot.encryption.clone();
         if encryption.is_some() {
             parts = parts.with_encryption(Arc::<Published>::downgrade(&published));

@@ -53,8 +53,18 @@ class Generator(random.Random):
         keys = self.choices(KEYS, [8, 4, 1, 1, 1, 1], k=members)
         return "{" + ", ".join(f"{json.dumps(key)}: {self.make_value(depth - 1)}" for key in keys) + "}"
 
-    def make_rows(self, first):
-        documents = ("NULL" if self.random() < 0.05 else quote(self.make_value(3)) for _ in range(ROWS))
+    def make_event(self):
+        """Mostly of one shape, so that a part stores its paths."""
+        inner = f'{{"a": {self.make_value(1)}, "名": {self.choice(SCALARS)}, "b": {self.make_object(1, 2)}}}'
+        members = {"a": inner, "b": self.choice(SCALARS), "0": f"[{self.make_value(1)}]", "it's": self.choice(SCALARS)}
+        values = {key: usual if self.random() < 0.9 else self.make_value(2) for key, usual in members.items()}
+        return "{" + ", ".join(f'"{key}": {value}' for key, value in values.items() if self.random() < 0.9) + "}"
+
+    def make_rows(self, first, count=ROWS, events=0):
+        def make_document():
+            return self.make_event() if self.random() < events else self.make_value(3)
+
+        documents = ("NULL" if self.random() < 0.05 else quote(make_document()) for _ in range(count))
         return ", ".join(f"({number}, {document})" for number, document in enumerate(documents, first))
 
     def make_step(self, suffix):
@@ -72,23 +82,36 @@ class Generator(random.Random):
         path = self.make_path()
         return f"jsonb_typeof({path})" if self.random() < 0.15 else f"({path}{self.make_step('>')})"
 
+    def make_jsonpath(self, start="$"):
+        steps = [".a", ".a", ".b", '."名"', '."0"', "[*]", "[0 to last]", ".*", ".size()", " ? (@.a == $.b)"]
+        return start + self.choice(steps[:5]) + "".join(self.choices(steps, k=self.randrange(3)))
+
+    def make_predicate(self, start):
+        first, second = self.make_jsonpath(start), self.make_jsonpath(start)
+        return self.choice([f"{first} == 1", f'{first} == "a" || exists({second})', f"!({first} < {second})"])
+
     def make_condition(self):
-        path = self.make_path()
+        path, mode = self.make_path(), self.choice(["lax", "lax", "strict"])
         conditions = [
             f"{path} @> {quote(self.make_object(self.randrange(1, 3), self.randrange(1, 3)))}",
             f"{path} @> {quote(self.make_value(1))}",
             f"{path} ? {quote(self.choice(KEYS))}",
             f"{self.make_text()} = {quote(self.choice(['1', 'a', 'true', '[]']))}",
             f"{path} = {quote(self.choice(SCALARS))}",
+            f"{path} @@ '{mode} {self.make_predicate('$')}'",
+            f"{path} @? '{mode} $ ? ({self.make_predicate('@')})'",
+            f"jsonb_path_query_array({path}, '{self.make_jsonpath()}') > '[1]'",
         ]
-        return f"({self.choices(conditions, [5, 1, 2, 2, 1])[0]})"
+        return f"({self.choices(conditions, [5, 1, 2, 2, 1, 2, 2, 1])[0]})"
 
     def make_query(self, number):
         shape = SHAPES[number % len(SHAPES)]
         return shape.format(p=self.make_path(), t=self.make_text(), u=self.make_text(), c=self.make_condition())
 
 
-class LikePostgres(ServerTest):
+class Comparison(ServerTest):
+    rows, events, queries = ROWS, 0, range(QUERIES)
+
     @classmethod
     def settings(cls):
         return {"result_cache_size": 0, "encryption": "true", "secret_key_command": f"echo {generate_key()}"}
@@ -101,14 +124,17 @@ class LikePostgres(ServerTest):
         self.addCleanup(self.oracle.close)
         self.generator = Generator(SEED + self.tenant)
         self.change("CREATE TABLE t (id int, doc jsonb)")
-        self.change(f"INSERT INTO t VALUES {self.generator.make_rows(0)}")
+        self.insert_rows(0)
+
+    def insert_rows(self, first):
+        self.change(f"INSERT INTO t VALUES {self.generator.make_rows(first, self.rows, self.events)}")
 
     def change(self, sql):
         for db in (self.db, self.oracle):
             db.run(sql)
 
     def compare(self):
-        for number in range(QUERIES):
+        for number in self.queries:
             query = self.generator.make_query(number)
             with self.subTest(query, seed=SEED):
                 expected = self.oracle.rows(query)
@@ -117,23 +143,17 @@ class LikePostgres(ServerTest):
                     self.db.run(f"SET force_parallel_mode = {mode}")
                     self.assertCountEqual(self.db.rows(query), expected)
 
-    def test_hot_rows_and_parts(self):
+    def compare_hot_rows_and_parts(self):
         self.compare()
         self.db.run("OPTIMIZE TABLE t")
         self.compare()
-        self.change(f"INSERT INTO t VALUES {self.generator.make_rows(ROWS)}")
+        self.insert_rows(self.rows)
         self.change("DELETE FROM t WHERE id % 11 = 0; UPDATE t SET doc = doc->'a' WHERE id % 13 = 0")
         self.compare()
         self.db.run("OPTIMIZE TABLE t")
         self.compare()
 
-    def test_a_column_that_is_younger_than_the_part(self):
-        self.db.run("OPTIMIZE TABLE t")
-        self.compare()
-        self.change("""ALTER TABLE t DROP doc; ALTER TABLE t ADD doc jsonb DEFAULT '{"a": {"a": 1, "b": "a"}}'""")
-        self.compare()
-
-    def test_policies_and_masks(self):
+    def compare_under_policies_and_masks(self):
         self.db.run("OPTIMIZE TABLE t")
         self.db.run(
             """CREATE ROLE reader; GRANT SELECT ON t TO reader;
@@ -153,6 +173,42 @@ class LikePostgres(ServerTest):
         )
         self.generator.seed(SEED)
         self.compare()
+
+
+class LikePostgres(Comparison):
+    def test_hot_rows_and_parts(self):
+        self.compare_hot_rows_and_parts()
+
+    def test_policies_and_masks(self):
+        self.compare_under_policies_and_masks()
+
+    def test_a_column_that_is_younger_than_the_part(self):
+        self.db.run("OPTIMIZE TABLE t")
+        self.compare()
+        self.change("""ALTER TABLE t DROP doc; ALTER TABLE t ADD doc jsonb DEFAULT '{"a": {"a": 1, "b": "a"}}'""")
+        self.compare()
+
+
+class Shredded(Comparison):
+    """Enough similar documents for parts to store paths as columns, and for hot rows to have theirs cached."""
+
+    rows, events = 1100, 0.9
+    # The join of the table with itself would take too long.
+    queries = [
+        number for number in range(QUERIES if SOAK else len(SHAPES)) if "JOIN t e" not in SHAPES[number % len(SHAPES)]
+    ]
+
+    def test_hot_rows_and_parts(self):
+        self.compare_hot_rows_and_parts()
+
+    def test_policies_and_masks(self):
+        self.compare_under_policies_and_masks()
+
+
+class ShreddedWithoutCache(Shredded):
+    @classmethod
+    def settings(cls):
+        return {"result_cache_size": 0, "column_cache_size": 0}
 
 
 class Caching(ServerTest):
@@ -183,6 +239,19 @@ class Caching(ServerTest):
         # Other spellings and constants share these columns, and a rare value skips chunks.
         self.assertRegex(self.count_cached_rows("""SELECT 1 FROM t WHERE doc @> '{"kind": "k2"}'"""), r"^20\.0+ K")
         self.assertRegex(self.count_cached_rows("SELECT 1 FROM t WHERE doc->'user'->>'id' = '9995'"), r"^8\.19 K")
+
+    def test_paths_of_hot_rows_are_cached(self):
+        def measure_cache():
+            return int(self.db.run("SELECT bytes FROM sys.memory WHERE consumer = 'columns'"))
+
+        self.db.run("CREATE TABLE recent (id int, doc jsonb); INSERT INTO recent SELECT * FROM t WHERE id <= 3000")
+        query, before = "SELECT count(*) FILTER (WHERE doc->>'kind' = 'k0') FROM recent", measure_cache()
+        self.assertEqual(self.db.run(query), "1000")
+        cached = measure_cache()
+        self.assertGreater(cached, before)
+        self.assertEqual((self.db.run(query), measure_cache()), ("1000", cached))
+        self.db.run("""DELETE FROM recent WHERE id <= 30; UPDATE recent SET doc = '{"kind": "k0"}' WHERE id = 31""")
+        self.assertEqual(self.db.run(query), "991")
 
     def test_a_repeated_lookup_is_cached(self):
         query = "SELECT id FROM t WHERE doc->>'pad' = repeat(md5('77'), 4)"

@@ -9,10 +9,10 @@ use arrow::datatypes::Int32Type;
 use datafusion_common::Result;
 use sightline_types::json::lexer;
 use sightline_types::json::value::Value;
+use sightline_types::json::walk::{self, Keys};
 
 use super::contains::{Pattern, has_key, test_all, test_any};
 use super::scan::{self, Kind};
-use super::walk::{self, Keys};
 use crate::error::refuse;
 use crate::last_parsed::LastParsed;
 use crate::udf::Call;

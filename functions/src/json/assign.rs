@@ -9,9 +9,9 @@ use arrow::datatypes::DataType;
 use datafusion_common::Result;
 use sightline_types::function_error::FunctionError;
 use sightline_types::json::value::{Value, key_order};
+use sightline_types::json::walk;
 
 use super::change::{from_start, parsed, place};
-use super::walk;
 use crate::error::refuse;
 use crate::udf::check_batch;
 

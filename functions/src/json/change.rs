@@ -9,9 +9,9 @@ use datafusion_common::Result;
 use sightline_types::function_error::FunctionError;
 use sightline_types::json::lexer::{self, Lexer, Token};
 use sightline_types::json::value::{Value, key_order, normalize, write_text};
+use sightline_types::json::walk;
 
 use super::access::Texts;
-use super::walk;
 use crate::error::refuse;
 use crate::udf::Call;
 

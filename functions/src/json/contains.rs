@@ -4,8 +4,7 @@ use memchr::memmem::Finder;
 use sightline_types::json::lexer::Result;
 use sightline_types::json::number;
 use sightline_types::json::value::Value;
-
-use super::walk::{Keys, find_member, is_string, list_items};
+use sightline_types::json::walk::{Keys, find_member, is_string, list_items};
 
 /// A document is read once for each part of a pattern. For a longer pattern it is parsed instead.
 const PATTERN_BYTES_MAX: usize = 512;

@@ -5,14 +5,16 @@
 use std::fmt;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, StringViewArray};
-use datafusion_common::{Result, ScalarValue};
+use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, StringViewArray, UInt32Array};
+use arrow::compute::take;
+use datafusion_common::{HashMap, Result, ScalarValue};
 use sightline_types::json::lexer;
 use sightline_types::json::value::Value;
+use sightline_types::json::walk::{self, Keys};
 use sightline_types::sql_type::SqlType;
 
 use super::contains::has_key;
-use super::walk::{self, Keys};
+use super::path::list_read_members;
 use super::{AS_JSONB, scan};
 use crate::text_output::TextOutput;
 
@@ -44,6 +46,8 @@ enum Reading {
     Text,
     Type,
     HasKey(String),
+    /// The value with only these chains of keys in its objects. They are sorted, and none is the beginning of another.
+    Members(Vec<Vec<String>>),
 }
 
 /// One of the conditions that `@>` comes down to.
@@ -90,6 +94,16 @@ impl Extraction {
         (self.steps.len() <= STEPS_MAX).then_some(self)
     }
 
+    /// The part of this extraction's value on which a function of a `jsonpath` has the same result. None for another function, and
+    /// unless the path reads only a few members.
+    pub fn select_members(&self, function: &str, path: &str) -> Option<Extraction> {
+        let tests_existence = function.strip_prefix("jsonb_path_").filter(|_| self.is_json())?.starts_with("exists");
+        let chains = list_read_members(path, tests_existence).filter(|chains| chains.len() <= LEAVES_MAX)?;
+        let is_short =
+            |keys: &Vec<String>| keys.len() <= STEPS_MAX && keys.iter().all(|key| key.len() <= KEY_BYTES_MAX);
+        chains.iter().all(is_short).then(|| self.read_as(Reading::Members(chains)))
+    }
+
     /// `rest`, applied to the `jsonb` that this extraction returns.
     #[must_use]
     pub fn append(&self, rest: &Extraction) -> Extraction {
@@ -111,9 +125,34 @@ impl Extraction {
         self.is_json() && self.steps.is_empty()
     }
 
+    /// Whether it is `#>> '{}'`.
+    pub fn is_whole_text(&self) -> bool {
+        self.reading == Reading::Text && self.steps.is_empty()
+    }
+
+    /// The chains of keys whose values it needs of an object, apart from that object's own keys. None if it may need any.
+    pub fn list_needed_members(&self) -> Option<&[Vec<String>]> {
+        match &self.reading {
+            Reading::Type | Reading::HasKey(_) if self.steps.is_empty() => Some(&[]),
+            Reading::Members(chains) if self.steps.is_empty() => Some(chains),
+            _ => None,
+        }
+    }
+
+    /// Its first steps, as far as they can only be keys of objects.
+    pub fn list_leading_keys(&self) -> Vec<&str> {
+        self.steps.iter().map_while(|step| if let Step::Key(key) = step { Some(key.as_str()) } else { None }).collect()
+    }
+
+    /// What remains after so many steps.
+    #[must_use]
+    pub fn skip_steps(&self, count: usize) -> Extraction {
+        Extraction { steps: self.steps[count..].to_vec(), reading: self.reading.clone() }
+    }
+
     pub fn result_type(&self) -> SqlType {
         match self.reading {
-            Reading::Json => SqlType::Jsonb,
+            Reading::Json | Reading::Members(_) => SqlType::Jsonb,
             Reading::Text | Reading::Type => SqlType::Text,
             Reading::HasKey(_) => SqlType::Boolean,
         }
@@ -161,16 +200,30 @@ impl Extraction {
     /// # Errors
     /// 53200 if it is too large for a batch.
     pub fn evaluate(&self, documents: &StringViewArray) -> Result<ArrayRef> {
+        match find_distinct(documents) {
+            Some((first_rows, codes)) => {
+                Ok(take(&self.evaluate_rows(take(documents, &first_rows, None)?.as_string_view())?, &codes, None)?)
+            }
+            None => self.evaluate_rows(documents),
+        }
+    }
+
+    fn evaluate_rows(&self, documents: &StringViewArray) -> Result<ArrayRef> {
         let found = documents.iter().map(|document| document.map_or(Ok(None), |document| self.find(document)));
         if let Reading::HasKey(key) = &self.reading {
             let tested = found.map(|value| value?.map(|value| has_key(value, key)).transpose());
             return Ok(Arc::new(tested.collect::<lexer::Result<BooleanArray>>().map_err(|e| *e)?));
         }
-        let mut output = TextOutput::new(documents.len());
+        let (mut output, mut buffer) = (TextOutput::new(documents.len()), String::new());
         for value in found {
             match (value.map_err(|e| *e)?, &self.reading) {
                 (Some(value), Reading::Text) => output.push(scan::bare(value).map_err(|e| *e)?.as_deref())?,
                 (Some(value), Reading::Type) => output.push(Some(scan::kind(value).map_err(|e| *e)?.name()))?,
+                (Some(value), Reading::Members(chains)) => {
+                    buffer.clear();
+                    write_members(value, chains, 0, &mut buffer).map_err(|e| *e)?;
+                    output.push(Some(&buffer))?;
+                }
                 (value, _) => output.push(value)?,
             }
         }
@@ -198,6 +251,45 @@ impl Step {
     }
 }
 
+/// Writes a value with only the members that chains name, which agree in their first `depth` keys.
+fn write_members(value: &str, chains: &[Vec<String>], depth: usize, out: &mut String) -> lexer::Result<()> {
+    let Some(members) = walk::list_members(value).filter(|_| chains.iter().all(|keys| keys.len() > depth)) else {
+        out.push_str(value);
+        return Ok(());
+    };
+    let mut separator = "";
+    out.push('{');
+    for (key, member) in members {
+        for group in chains.chunk_by(|a, b| a[depth] == b[depth]) {
+            if walk::is_string(key, &group[0][depth])? {
+                out.extend([std::mem::replace(&mut separator, ", "), key, ": "]);
+                write_members(member, group, depth + 1, out)?;
+            }
+        }
+    }
+    out.push('}');
+    Ok(())
+}
+
+/// For documents that come from a dictionary, and so share their text: the first row of each, and each row's position among these.
+fn find_distinct(documents: &StringViewArray) -> Option<(UInt32Array, UInt32Array)> {
+    let stored = documents.data_buffers().iter().map(|buffer| buffer.len()).sum::<usize>();
+    if documents.total_buffer_bytes_used() <= stored * 2 {
+        return None;
+    }
+    let (mut known, mut first_rows) = (HashMap::new(), Vec::new());
+    let find_code = |(row, view): (u32, &u128)| {
+        documents.is_valid(row as usize).then(|| {
+            *known.entry(*view).or_insert_with(|| {
+                first_rows.push(row);
+                first_rows.len() as u32 - 1
+            })
+        })
+    };
+    let codes = (0..).zip(documents.views()).map(find_code).collect();
+    Some((first_rows.into(), codes))
+}
+
 fn read_key(value: &ScalarValue) -> Option<String> {
     copy_key(value.try_as_str()??)
 }
@@ -223,6 +315,14 @@ impl fmt::Display for Extraction {
             Reading::Json | Reading::Text => Ok(()),
             Reading::Type => f.write_str(".type()"),
             Reading::HasKey(key) => write!(f, "?'{}'", escape(key)),
+            Reading::Members(chains) => {
+                let print = |keys: &Vec<String>| Vec::from_iter(keys.iter().map(|key| escape(key))).join("'.'");
+                write!(
+                    f,
+                    ".only({})",
+                    Vec::from_iter(chains.iter().map(|keys| format!("'{}'", print(keys)))).join(", ")
+                )
+            }
         }
     }
 }

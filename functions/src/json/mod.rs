@@ -14,12 +14,12 @@ mod sets;
 mod terms;
 #[cfg(test)]
 mod tests;
-mod walk;
 
 use std::borrow::Cow;
 
 use sightline_types::function_error::FunctionError;
 pub use sightline_types::json::value::write_text;
+use sightline_types::json::walk::Keys::{Repeated, Unique};
 pub use sightline_types::json::{check, normalized};
 use sightline_types::json::{lexer, number, value};
 
@@ -27,7 +27,6 @@ pub use self::assign::with_member;
 pub use self::extraction::{Extraction, LeafTest};
 pub(crate) use self::sets::SETS;
 pub use self::terms::{hash_key, list_terms};
-use self::walk::Keys::{Repeated, Unique};
 use crate::udf::Type::{self, Bool, Int4, Json, Jsonb, Text, TextArray, TextArrays};
 use crate::udf::{Form, Function, Returns};
 

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use arrow::array::{Array, StringViewBuilder};
 use datafusion_common::Result;
 use sightline_types::json::lexer;
+use sightline_types::json::walk::{list_items, list_members};
 
 use super::scan::{self, Kind};
-use super::walk::{list_items, list_members};
 use crate::error::refuse;
 use crate::set::{SetFunction, SetRows};
 use crate::udf::{Call, Type, check_batch};

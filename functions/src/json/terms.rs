@@ -7,8 +7,7 @@ use std::borrow::Cow;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use sightline_types::json::lexer::unescape;
-
-use super::walk::skip_string;
+use sightline_types::json::walk::skip_string;
 
 /// The start of the hashes for `?`, which differs from that of paths.
 const KEY_SEED: u64 = 1;

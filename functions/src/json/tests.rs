@@ -1,9 +1,9 @@
 //! What is found in the text of random documents equals what is found in their parsed values.
 
 use sightline_types::json::value::{Value, normalize};
+use sightline_types::json::walk::{Keys, find_item, find_member, list_items, list_members};
 
 use super::contains::{Pattern, has_key};
-use super::walk::{Keys, find_item, find_member, list_items, list_members};
 
 const STRINGS: [&str; 10] =
     ["", "a", "ab", "a\"", "\\", "a\\\\", "}]\", [{:", "line\nbreak", "名字", "more than sixteen bytes\""];

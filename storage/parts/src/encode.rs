@@ -3,21 +3,14 @@
 //! What Parquet cannot hold is written in another physical form: an `interval` as text (`3 mons -2 days 5 nanoseconds`),
 //! which Arrow's own cast reads back exactly, so that any reader with the table's types gets intervals.
 
-use std::collections::HashMap;
 use std::io::Write;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arrow::array::{Array, ArrayRef, AsArray, ListArray, RecordBatch, RecordBatchOptions, StringArray};
-use arrow::compute::{max, min};
-use arrow::datatypes::{DataType, Field, Int64Type, IntervalMonthDayNanoType, Schema, SchemaRef};
-use arrow::row::{RowConverter, SortField};
+use arrow::datatypes::{DataType, Field, IntervalMonthDayNanoType, Schema, SchemaRef};
 use bytes::Bytes;
 use parquet::arrow::ArrowWriter;
-use parquet::basic::{Compression, Encoding, ZstdLevel};
-use parquet::file::metadata::{KeyValue, SortingColumn};
-use parquet::file::properties::{EnabledStatistics, WriterProperties};
-use parquet::schema::types::ColumnPath;
 use sightline_budget::pace::Pace;
 use sightline_budget::{Budget, Holder, Sizes};
 use sightline_catalog::TableDef;
@@ -28,33 +21,21 @@ use tokio::sync::mpsc;
 use crate::ColumnStats;
 use crate::encryption::{PartKey, PartOutput};
 use crate::integrity::checksums::ChecksumWriter;
-use crate::lexeme_filter::{FilterWriter, INDEXED_GROUP_ROWS, indexed_columns};
+use crate::lexeme_filter::{FilterWriter, indexed_columns};
 use crate::memory::used_by_rows;
+use crate::properties::choose_properties;
+use crate::shredding::Shredder;
 use crate::sort::Run;
-use crate::stats::{StatsBuilder, has_order};
+use crate::stats::StatsBuilder;
 use crate::store::PartStore;
 use crate::stored::{ROW_COLUMN, stored_schema};
 
-/// Rows of a row group: the unit of pruning by statistics and of work for a thread of a scan.
-const ROW_GROUP_ROWS: usize = 256 * 1024;
 /// Bytes after which a row group of wide rows ends early, if memory allows them: a writer holds one encoded row group.
 const ROW_GROUP_BYTES: u64 = 128 << 20;
 /// What a writer holds may be so many times as large as its row group, with values that are not encoded yet.
 const ROW_GROUP_SLACK: u64 = 2;
-/// Rows of a data page: the unit of pruning inside a row group.
-const PAGE_ROWS: usize = 20_000;
 /// Rows that maintenance encodes before it gives way: a fraction of a millisecond.
 const PACED_ROWS: usize = 1024;
-/// A column with more distinct values than this share of its rows has no dictionary.
-const DICTIONARY_SHARE: f64 = 0.1;
-/// How often a bloom filter says in vain that a value may be there: about 6 bits a value.
-const BLOOM_FPP: f64 = 0.05;
-/// The same where somebody has asked for an index: about 10 bits a value.
-const BLOOM_FPP_INDEXED: f64 = 0.01;
-/// Shorter values have no bloom filter.
-const BLOOM_BYTES_MIN: u64 = 16;
-/// Text has none if more than one value in so many has a blank in it.
-const BLOOM_BLANKS_FRACTION: u64 = 10;
 /// Rows looked at to tell whether a column repeats itself.
 const SAMPLE_ROWS: usize = 8192;
 
@@ -88,6 +69,7 @@ pub(super) struct Encoder {
     pub(super) pace: Option<Arc<Pace>>,
     /// Whether to take more time for fewer bytes.
     pub(super) dense: bool,
+    pub(super) is_shredded: bool,
     pub(super) key: Option<PartKey>,
 }
 
@@ -107,13 +89,15 @@ pub(super) async fn write_run(store: &PartStore, path: &str, def: Arc<TableDef>,
 }
 
 fn encode(def: &TableDef, encoder: &Encoder, row_group: u64, sender: mpsc::Sender<Message>) -> Result<Encoded> {
-    let Encoder { run, cancel, counted, pace, dense, key } = encoder;
+    let Encoder { run, cancel, counted, pace, dense, is_shredded, key } = encoder;
     let mut hold = counted.as_ref().map(|memory| memory.hold(Holder::Flush, 0));
     let sample = run.sample(SAMPLE_ROWS)?;
     let with_row = sample.schema_ref().column_with_name(ROW_COLUMN).is_some();
     let schema = part_schema(def, with_row);
-    let properties = properties(def, &sample, run.rows(), row_group, *dense)?;
-    let mut writer = ArrowWriter::try_new(Sink::new(sender, key.as_ref()), schema.clone(), Some(properties))?;
+    let shredder =
+        if *is_shredded { Shredder::choose(def, &schema, &sample, run.rows())? } else { Shredder::none(&schema) };
+    let properties = choose_properties(def, &sample, &shredder, run.rows(), row_group, *dense)?;
+    let mut writer = ArrowWriter::try_new(Sink::new(sender, key.as_ref()), shredder.schema(), Some(properties))?;
     let mut stats = StatsBuilder::new(def);
     let mut filters = indexed_columns(def).map(FilterWriter::new).collect::<Vec<_>>();
     let mut raw_bytes = 0;
@@ -127,16 +111,17 @@ fn encode(def: &TableDef, encoder: &Encoder, row_group: u64, sender: mpsc::Sende
         stats.update(&batch)?;
         let (batch, rows) = (physical_rows(&batch, &schema)?, batch.num_rows());
         let step = if pace.is_some() { PACED_ROWS } else { usize::MAX };
+        let step = step.min(shredder.count_step_rows(bytes / rows.max(1) as u64));
         for first in (0..rows).step_by(step) {
             pace.iter().for_each(|pace| pace.spend(bytes / rows.div_ceil(step) as u64));
             let slice = batch.slice(first, step.min(rows - first));
-            writer.write(&slice)?;
+            writer.write(&shredder.split(&slice)?)?;
             filters.iter_mut().try_for_each(|filter| filter.add(&slice, &mut writer))?;
         }
         let held = writer.memory_size() as u64;
         if let Some(hold) = &mut hold {
-            let lexemes = filters.iter().map(FilterWriter::memory_size).sum::<usize>() as u64;
-            hold.resize(held + lexemes + PIECE_BYTES as u64 * (IN_FLIGHT_MAX as u64 + 2 + u64::from(key.is_some())));
+            let scratch = filters.iter().map(FilterWriter::memory_size).sum::<usize>() as u64 + shredder.memory_size();
+            hold.resize(held + scratch + PIECE_BYTES as u64 * (IN_FLIGHT_MAX as u64 + 2 + u64::from(key.is_some())));
         }
         if held > row_group * ROW_GROUP_SLACK {
             writer.flush()?;
@@ -270,122 +255,4 @@ fn physical(array: &ArrayRef, to: &DataType) -> Result<ArrayRef> {
         }
         (from, to) => Err(Error::internal(format!("a part cannot hold Arrow type {from} as {to}"))),
     }
-}
-
-fn properties(
-    def: &TableDef,
-    sample: &RecordBatch,
-    rows: usize,
-    row_group: u64,
-    dense: bool,
-) -> Result<WriterProperties> {
-    let compression = if dense { Compression::ZSTD(ZstdLevel::try_new(1)?) } else { Compression::LZ4_RAW };
-    let key = |k: &str, v: String| KeyValue::new(k.to_string(), v);
-    let group_rows = if indexed_columns(def).next().is_some() { INDEXED_GROUP_ROWS } else { ROW_GROUP_ROWS };
-    let mut properties = WriterProperties::builder()
-        .set_compression(compression)
-        .set_max_row_group_row_count(Some(group_rows))
-        .set_max_row_group_bytes(Some(row_group as usize))
-        .set_data_page_row_count_limit(PAGE_ROWS)
-        .set_statistics_enabled(EnabledStatistics::Page)
-        .set_created_by(format!("sightline {}", env!("CARGO_PKG_VERSION")))
-        .set_sorting_columns(sorting_columns(def))
-        .set_key_value_metadata(Some(vec![
-            key("sightline.table", def.id.to_string()),
-            key("sightline.table_version", def.version.to_string()),
-            key("sightline.version", env!("CARGO_PKG_VERSION").to_string()),
-        ]));
-    for (column, values) in def.columns.iter().zip(sample.columns()) {
-        let path = ColumnPath::new(vec![column.stored_name.clone()]);
-        if values.data_type().is_nested() {
-            continue;
-        }
-        let distinct = distinct_estimate(values, rows)?;
-        let repeats = distinct <= rows as f64 * DICTIONARY_SHARE;
-        if !repeats {
-            properties = properties.set_column_dictionary_enabled(path.clone(), false);
-        }
-        if !repeats && lie_close(values) {
-            properties = properties.set_column_encoding(path.clone(), Encoding::DELTA_BINARY_PACKED);
-        }
-        // An interval is written as text, which is not the same for equal ones.
-        let indexed = def.has_skip_index(column.id) && !matches!(values.data_type(), DataType::Interval(_));
-        if def.cluster_by.first() != Some(&column.id) && (indexed || !repeats && wants_bloom_filter(values)) {
-            let distinct = (distinct as u64).clamp(1, rows.min(ROW_GROUP_ROWS) as u64);
-            properties = properties
-                .set_column_bloom_filter_enabled(path.clone(), true)
-                .set_column_bloom_filter_fpp(path.clone(), if indexed { BLOOM_FPP_INDEXED } else { BLOOM_FPP })
-                .set_column_bloom_filter_max_ndv(path.clone(), distinct);
-        }
-        if matches!(values.data_type(), DataType::Interval(_)) {
-            properties = properties.set_column_statistics_enabled(path, EnabledStatistics::None);
-        }
-    }
-    let row = ColumnPath::new(vec![ROW_COLUMN.to_string()]);
-    Ok(properties
-        .set_column_dictionary_enabled(row.clone(), false)
-        .set_column_encoding(row, Encoding::DELTA_BINARY_PACKED)
-        .build())
-}
-
-/// Whether differences are much shorter than values: those of times and of ids that count up take 1 to 3 bytes, where LZ4 leaves 4 to 6.
-fn lie_close(sample: &ArrayRef) -> bool {
-    match sample.as_primitive_opt::<Int64Type>() {
-        Some(numbers) => {
-            min(numbers).zip(max(numbers)).is_some_and(|(least, most)| most.abs_diff(least) <= u32::MAX.into())
-        }
-        None => matches!(sample.data_type(), DataType::Timestamp(..)),
-    }
-}
-
-/// Whether values of the column are long enough, and of a kind that is asked for by equality, so that a filter of a few bits
-/// a value is worth its room: a uuid's is a twelfth of the column, that of longer text less. Integers have none: theirs would be
-/// an eighth, and those that come in order are found by their bounds. Nor has text with blanks in it: nobody asks for a
-/// title or a remark to the letter, as one does for a URL or a token.
-fn wants_bloom_filter(sample: &ArrayRef) -> bool {
-    match sample.data_type() {
-        DataType::FixedSizeBinary(n) => i64::from(*n) >= BLOOM_BYTES_MIN as i64,
-        DataType::Utf8View => {
-            let (mut values, mut blanks, mut bytes) = (0, 0, 0);
-            for value in sample.as_string_view().iter().flatten() {
-                values += 1;
-                blanks += u64::from(value.contains(' '));
-                bytes += value.len() as u64;
-            }
-            bytes >= values * BLOOM_BYTES_MIN && blanks * BLOOM_BLANKS_FRACTION <= values
-        }
-        _ => false,
-    }
-}
-
-/// `CLUSTER BY` as Parquet says it, up to the first column whose order Parquet does not share.
-fn sorting_columns(def: &TableDef) -> Option<Vec<SortingColumn>> {
-    let position = |id| def.columns.iter().position(|c| c.id == id && has_order(&c.ty));
-    let columns = def.cluster_by.iter().map_while(|id| position(*id));
-    let sorting = |i| SortingColumn { column_idx: i as i32, descending: false, nulls_first: false };
-    let columns = columns.map(sorting).collect::<Vec<_>>();
-    if columns.is_empty() { None } else { Some(columns) }
-}
-
-/// How many distinct values `rows` rows have, judged by a sample of them: the estimator of Haas and Stokes that
-/// PostgreSQL's ANALYZE uses.
-fn distinct_estimate(sample: &ArrayRef, rows: usize) -> Result<f64> {
-    if matches!(sample.data_type(), DataType::Boolean) {
-        return Ok(2.0);
-    }
-    let converter = RowConverter::new(vec![SortField::new(sample.data_type().clone())])?;
-    let keys = converter.convert_columns(std::slice::from_ref(sample))?;
-    let mut counts: HashMap<&[u8], u32> = HashMap::new();
-    for (row, key) in keys.iter().enumerate() {
-        if sample.is_valid(row) {
-            *counts.entry(key.data()).or_default() += 1;
-        }
-    }
-    let seen = (sample.len() - sample.null_count()) as f64;
-    if seen == 0.0 {
-        return Ok(0.0);
-    }
-    let all = rows as f64 * seen / sample.len() as f64;
-    let once = counts.values().filter(|n| **n == 1).count() as f64;
-    Ok(seen * counts.len() as f64 / (seen - once + once * seen / all))
 }

@@ -48,6 +48,8 @@ pub struct PartMessage {
     raw_bytes: u64,
     #[prost(message, optional, tag = "29")]
     key: Option<KeyMessage>,
+    #[prost(bool, tag = "30")]
+    is_shredded: bool,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -114,6 +116,7 @@ impl PartMessage {
             created_at: part.created_at,
             raw_bytes: part.raw_bytes,
             key: part.key.as_ref().map(KeyMessage::new),
+            is_shredded: part.is_shredded,
         })
     }
 
@@ -140,6 +143,7 @@ impl PartMessage {
             created_at: self.created_at,
             raw_bytes: self.raw_bytes,
             key: self.key.map(KeyMessage::into_key).transpose()?,
+            is_shredded: self.is_shredded,
         })
     }
 }

@@ -4,7 +4,8 @@
 //!
 //! 1. Columns take their [`stored`] names, so that renaming a column touches no row.
 //! 2. Rows are split by [`partition`] and ordered by [`sort`].
-//! 3. `encode` writes Parquet, with [`stats`] and a [`lexeme_filter`] by which scans skip rows.
+//! 3. `encode` writes Parquet, with [`stats`] and a [`lexeme_filter`] by which scans skip rows. Frequent paths of `jsonb`
+//!    documents become columns ([`shredding`]).
 //! 4. The bytes get checksums ([`integrity`]) and, on an encrypted node, a key ([`encryption`]).
 //! 5. The caller gets a [`PartMeta`], to propose for the manifest. [`format`](mod@format) is its stored form.
 //!
@@ -29,6 +30,7 @@ pub mod partition;
 pub mod pick;
 pub mod read;
 pub mod sets;
+pub mod shredding;
 pub mod sort;
 pub mod stats;
 pub mod store;
@@ -36,6 +38,7 @@ pub mod stored;
 
 mod encode;
 mod meta;
+mod properties;
 
 use bytes::Bytes;
 use futures::stream::BoxStream;

@@ -35,6 +35,8 @@ pub struct PartMeta {
     pub raw_bytes: u64,
     /// Set if the file is encrypted. Its path then does not name the partition.
     pub key: Option<PartKey>,
+    /// Its `jsonb` columns were [shredded](crate::shredding), as far as that was worth it. The footer tells which paths it has.
+    pub is_shredded: bool,
 }
 
 /// The zone map of one column of a part.

@@ -16,6 +16,7 @@ use crate::PartMeta;
 use crate::encode::{Cancel, Encoder, write_run};
 use crate::failpoint;
 use crate::partition::{PARTITIONS_MAX, Partitioner, hash_bytes};
+use crate::shredding::list_candidates;
 use crate::sort::{Run, runs};
 use crate::store::PartStore;
 use crate::stored::{Alignment, to_stored};
@@ -187,7 +188,8 @@ impl PartJob {
         let rows = run.rows() as u64;
         let numbers = run.numbers();
         let (cancel, counted, pace) = (self.cancel.clone(), self.counted.clone(), self.pace.clone());
-        let encoder = Encoder { run, cancel, counted, pace, dense: self.dense, key: key.clone() };
+        let is_shredded = self.store.may_shred() && list_candidates(&self.def, rows).next().is_some();
+        let encoder = Encoder { run, cancel, counted, pace, dense: self.dense, is_shredded, key: key.clone() };
         let encoded = write_run(&self.store, &path, self.def.clone(), encoder).await?;
         let meta = PartMeta {
             path,
@@ -204,6 +206,7 @@ impl PartJob {
             created_at: self.created_at,
             raw_bytes: encoded.raw_bytes,
             key,
+            is_shredded,
         };
         Ok(WrittenPart { meta, numbers })
     }

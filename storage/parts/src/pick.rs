@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use arrow::array::RecordBatch;
-use futures::{Stream, TryStreamExt};
+use futures::{Stream, StreamExt};
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, RowSelection, RowSelector};
 use parquet::arrow::async_reader::ParquetRecordBatchStreamBuilder;
@@ -13,6 +13,7 @@ use sightline_types::error::Result;
 
 use crate::PartMeta;
 use crate::read::{Reader, wrong};
+use crate::shredding::Projection;
 use crate::store::PartStore;
 
 /// What has to be known of a part to read it.
@@ -40,9 +41,7 @@ pub fn rows(
     batch_rows: usize,
 ) -> Result<impl Stream<Item = Result<RecordBatch>> + Send + use<>> {
     let number = |n: u64| usize::try_from(n).unwrap_or(usize::MAX);
-    let schema = footer.parquet_schema();
-    let fields = schema.root_schema().get_fields().iter().enumerate();
-    let roots = fields.filter(|(_, f)| columns.contains(&f.name())).map(|(at, _)| at).collect::<Vec<_>>();
+    let projection = Projection::new(footer.schema(), |name| columns.contains(&name))?;
     let selection = RowSelection::from(vec![
         RowSelector::skip(number(rows.start)),
         RowSelector::select(number(rows.end - rows.start)),
@@ -50,10 +49,10 @@ pub fn rows(
     ]);
     let path = part.path.clone();
     let stream = ParquetRecordBatchStreamBuilder::new_with_metadata(Reader::new(store, part), footer.clone())
-        .with_projection(ProjectionMask::roots(schema, roots))
+        .with_projection(ProjectionMask::roots(footer.parquet_schema(), projection.roots().iter().copied()))
         .with_row_selection(selection)
         .with_batch_size(batch_rows)
         .build()
         .map_err(|e| wrong(&path, e))?;
-    Ok(stream.map_err(move |e| wrong(&path, e)))
+    Ok(stream.map(move |batch| projection.apply(batch.map_err(|e| wrong(&path, e))?)))
 }

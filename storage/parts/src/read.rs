@@ -22,6 +22,7 @@ use sightline_types::error::{Error, Result};
 use crate::PartMeta;
 use crate::cluster::fetching::parse_fetch_error;
 use crate::integrity::{PartAccess, Purpose};
+use crate::shredding::Projection;
 use crate::store::PartStore;
 use crate::stored::ROW_COLUMN;
 
@@ -92,14 +93,10 @@ pub async fn batches(
 ) -> Result<BoxStream<'static, Result<RecordBatch>>> {
     let path = Arc::new(part.path.clone());
     let footer = read_footer(store, part).await?;
-    let stream = match column {
-        Some(name) => column_reader(store, part, &footer, name, BATCH_ROWS)?,
-        None => {
-            let builder = ParquetRecordBatchStreamBuilder::new_with_metadata(Reader::new(store, part), footer);
-            builder.with_batch_size(BATCH_ROWS).build().map_err(|e| wrong(&path, e))?
-        }
-    };
-    Ok(stream.map_err(move |e| wrong(&path, e)).boxed())
+    column.map(|name| locate_column(part, &footer, name)).transpose()?;
+    let projection = Projection::new(footer.schema(), |name| column.is_none_or(|wanted| wanted == name))?;
+    let stream = open_roots(store, part, &footer, projection.roots(), BATCH_ROWS)?;
+    Ok(stream.map(move |batch| projection.apply(batch.map_err(|e| wrong(&path, e))?)).boxed())
 }
 
 /// The footer of a part, without the page index.
@@ -112,20 +109,27 @@ pub async fn read_footer(store: &PartStore, part: &PartMeta) -> Result<ArrowRead
     footer.map_err(|e| wrong(&part.path, e))
 }
 
-/// A reader of one column, for callers that decode row groups themselves; batches have `rows` rows.
+/// The position of a stored column in the file.
 ///
 /// # Errors
-/// XX001 if the part lacks the column.
-pub fn column_reader(
+/// XX001 if the part lacks it.
+pub fn locate_column(part: &PartMeta, footer: &ArrowReaderMetadata, column: &str) -> Result<usize> {
+    footer.schema().index_of(column).map_err(|_| damaged(&format!("part {}", part.path)))
+}
+
+/// A reader of the file's columns at these positions, for callers that decode row groups themselves; batches have `rows` rows.
+///
+/// # Errors
+/// XX001 if the footer is damaged.
+pub fn open_roots(
     store: &PartStore,
     part: &PartMeta,
     footer: &ArrowReaderMetadata,
-    column: &str,
+    roots: &[usize],
     rows: usize,
 ) -> Result<ParquetRecordBatchStream<Reader>> {
-    let root = footer.schema().index_of(column).map_err(|_| damaged(&format!("part {}", part.path)))?;
     ParquetRecordBatchStreamBuilder::new_with_metadata(Reader::new(store, part), footer.clone())
-        .with_projection(ProjectionMask::roots(footer.parquet_schema(), [root]))
+        .with_projection(ProjectionMask::roots(footer.parquet_schema(), roots.iter().copied()))
         .with_batch_size(rows)
         .build()
         .map_err(|e| wrong(&part.path, e))

@@ -10,6 +10,7 @@ use object_store::ObjectStore;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as ObjectPath;
 use sightline_budget::Budget;
+use sightline_catalog::level::SHREDDING_LEVEL;
 use sightline_macros::boxed;
 use sightline_objects::cache::{Cache, Cached};
 use sightline_objects::disk::{disk_full, spare_bytes};
@@ -43,6 +44,8 @@ pub struct PartStore {
     pub hides_partitions: Option<bool>,
     /// Set on an encrypted node, where the meta catalog decides about the keys of new parts.
     pub(crate) encryption: Option<Weak<dyn CatalogSource>>,
+    /// Tells the feature level. Without it, new parts have the oldest layout.
+    catalog: Option<Weak<dyn CatalogSource>>,
     /// Set in a cluster.
     ledger: Option<Arc<Ledger>>,
     /// Set in a cluster by [`for_tenure`](PartStore::for_tenure).
@@ -61,6 +64,7 @@ impl PartStore {
             cache: None,
             memory: None,
             encryption: None,
+            catalog: None,
             ledger: None,
             drafts: None,
         }
@@ -107,6 +111,17 @@ impl PartStore {
     #[must_use]
     pub fn with_encryption(self, catalog: Weak<dyn CatalogSource>) -> PartStore {
         PartStore { encryption: Some(catalog), ..self }
+    }
+
+    /// For a node whose new parts may use what its feature level allows.
+    #[must_use]
+    pub fn with_catalog(self, catalog: Weak<dyn CatalogSource>) -> PartStore {
+        PartStore { catalog: Some(catalog), ..self }
+    }
+
+    /// Whether every node can read [shredded](crate::shredding) documents.
+    pub fn may_shred(&self) -> bool {
+        self.catalog.as_ref().and_then(Weak::upgrade).is_some_and(|source| source.read_meta().supports(SHREDDING_LEVEL))
     }
 
     pub fn is_encrypted(&self) -> bool {

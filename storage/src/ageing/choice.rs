@@ -10,12 +10,13 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use super::overlap::Layout;
-use crate::catalog::TableDef;
+use crate::catalog::{ColumnDef, TableDef};
 use crate::column_cache::CHUNK_ROWS;
 use crate::ids::Index;
 use crate::parts::Part;
 use crate::table::lexeme_filter::indexed_columns;
 use crate::table::part::PART_ROWS_MAX;
+use crate::table::shredding::list_candidates;
 
 /// How many neighbours of a size make one part.
 const FAN_OUT: usize = 4;
@@ -64,6 +65,8 @@ pub(crate) struct Terms<'a> {
     /// Somebody asked for it when there were these parts: all that is worth anything, not only what is worth its cost. What is
     /// deleted in newer ones came while they were written, and does not count.
     pub(crate) asked: Option<&'a HashSet<String>>,
+    /// New parts store the paths of documents as columns.
+    pub(crate) may_shred: bool,
 }
 
 impl Terms<'_> {
@@ -171,10 +174,14 @@ fn weight(part: &Part) -> u64 {
     (u128::from(raw_bytes(part)) * u128::from(rows) / u128::from(part.meta.rows.max(1))) as u64
 }
 
-/// Whether a part that existed when OPTIMIZE began has deleted rows, or may be older than a text search index.
+/// Whether a part that existed when OPTIMIZE began has deleted rows, lacks the paths of its documents, or may be older than a
+/// text search index.
 fn is_outdated(def: &TableDef, part: &Part, terms: &Terms) -> bool {
     let may_lack_filters = part.meta.table_version < def.version && indexed_columns(def).next().is_some();
-    (part.deleted_rows() > 0 || may_lack_filters) && terms.asked.is_some_and(|asked| asked.contains(&part.meta.path))
+    let is_stored = |column: &ColumnDef| part.meta.columns.iter().any(|stats| stats.column == column.id);
+    let lacks_paths = terms.may_shred && !part.meta.is_shredded && list_candidates(def, part.meta.rows).any(is_stored);
+    (part.deleted_rows() > 0 || may_lack_filters || lacks_paths)
+        && terms.asked.is_some_and(|asked| asked.contains(&part.meta.path))
 }
 
 /// Merging it with others would gain little.

@@ -463,7 +463,8 @@ fn pieces(
     let forgotten = find_forgotten(hot, tenant, &table.def, now_us)?;
     let is_usable = |part: &&Arc<Part>| part.rows() == 0 || !damaged.contains(&part.meta.path);
     let parts = table.parts.iter().filter(is_usable).cloned().collect::<Vec<_>>();
-    let mut groups = groups(&table.def, &parts, &Terms { part_bytes: ager.part_bytes, forgotten, asked });
+    let terms = Terms { part_bytes: ager.part_bytes, forgotten, asked, may_shred: ager.store.may_shred() };
+    let mut groups = groups(&table.def, &parts, &terms);
     // Last, because any other work gives its parts new keys too.
     if let Some(generation) = ager.store.choose_generation(tenant.tenant).filter(|_| groups.is_empty()) {
         let outdated =

@@ -1,6 +1,7 @@
 //! Decodes one column of a part, a row group at a time, on threads that may block.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, BooleanArray};
 use arrow::compute::filter;
@@ -16,7 +17,8 @@ use super::values::Values;
 use crate::error::{Error, Result};
 use crate::kv::damaged;
 use crate::table::memory::{detached, held_by};
-use crate::table::read::{column_reader, wrong};
+use crate::table::read::{locate_column, open_roots, wrong};
+use crate::table::shredding::{ShreddedColumn, Source};
 use crate::table::stored::{converted, missing_value, repeated};
 use crate::table::{PartMeta, PartStore};
 
@@ -41,7 +43,7 @@ struct Piece {
 /// Turns the chunks of one row group into the pieces of one wanted column.
 #[derive(Clone)]
 struct Encoder {
-    derive: Option<Derivation>,
+    derivation: Option<Arc<dyn Derivation>>,
     is_ordered: bool,
     /// Chunks of text wait for the end of the row group, so that they can share a dictionary.
     texts: Vec<ArrayRef>,
@@ -61,18 +63,24 @@ pub(super) async fn decode(
     mut take: impl FnMut(usize, u64) -> bool,
 ) -> Result<Option<Vec<Decoded>>> {
     let Some(column) = wanted.first().map(|first| first.stored) else { return Ok(Some(Vec::new())) };
-    let (chunks, encoders) = (chunks(&part.row_groups), wanted.iter().map(Encoder::new).collect::<Vec<_>>());
+    let (chunks, mut encoders) = (chunks(&part.row_groups), wanted.iter().map(Encoder::new).collect::<Vec<_>>());
     let mut columns = vec![Vec::new(); wanted.len()];
     if part.columns.iter().any(|stats| stats.column == column.id) {
-        let mut reader = column_reader(store, part, footer, &column.stored_name, CHUNK_ROWS)?;
-        let tasks_max = if wanted.iter().any(|wanted| wanted.derived.is_some()) { DERIVING_TASKS } else { 1 };
+        let position = locate_column(part, footer, &column.stored_name)?;
+        let shredded = ShreddedColumn::find(footer.schema(), position)?;
+        let choose = |encoder: &mut Encoder| shredded.as_ref().map_or(Source::Column(position), |s| encoder.narrow(s));
+        let sources = encoders.iter_mut().map(choose).collect::<Arc<[_]>>();
+        let mut reader = open_roots(store, part, footer, &Source::list_roots(sources.iter()), CHUNK_ROWS)?;
+        let is_derived = shredded.is_some() || wanted.iter().any(|wanted| wanted.derived.is_some());
+        let tasks_max = if is_derived { DERIVING_TASKS } else { 1 };
         let mut tasks = VecDeque::new();
         loop {
             while tasks.len() < tasks_max
                 && let Some(row_group) = reader.next_row_group().await.map_err(|e| wrong(&part.path, e))?
             {
-                let (ty, encoders) = (column.ty.arrow(), encoders.clone());
-                tasks.push_back(tokio::task::spawn_blocking(move || decode_row_group(row_group, &ty, encoders)));
+                let (ty, sources, encoders) = (column.ty.arrow(), sources.clone(), encoders.clone());
+                let decode = move || decode_row_group(row_group, &ty, &sources, encoders);
+                tasks.push_back(tokio::task::spawn_blocking(decode));
             }
             let Some(task) = tasks.pop_front() else { break };
             let decoded = task.await.map_err(|e| Error::internal("decoding of a part failed").source(e))??;
@@ -114,26 +122,38 @@ fn assemble_column(pieces: Vec<Piece>, chunks: &[Chunk], part: &PartMeta) -> Res
 fn decode_row_group(
     row_group: ParquetRecordBatchReader,
     ty: &DataType,
+    sources: &[Source],
     mut encoders: Vec<Encoder>,
 ) -> Result<Vec<Vec<Piece>>> {
+    let roots = Source::list_roots(sources);
     for batch in row_group {
-        let stored = normalize_nans(converted(batch?.column(0), ty)?);
-        // The last encoder gets the only reference, without which an array cannot shrink.
-        let copies = std::iter::repeat_n(stored, encoders.len());
-        encoders.iter_mut().zip(copies).try_for_each(|(encoder, stored)| encoder.push(stored))?;
+        let batch = batch?;
+        let read = |source: &Source| converted(&source.read(&roots, batch.columns())?, ty).map(normalize_nans);
+        let inputs = sources.iter().map(read).collect::<Result<Vec<_>>>()?;
+        // An array cannot shrink while it has another reference.
+        drop(batch);
+        encoders.iter_mut().zip(inputs).try_for_each(|(encoder, stored)| encoder.push(stored))?;
     }
     encoders.into_iter().map(Encoder::finish).collect()
 }
 
 impl Encoder {
     fn new(wanted: &Wanted<'_>) -> Encoder {
-        let derive = wanted.derived.map(|derived| derived.derive.clone());
-        Encoder { derive, is_ordered: has_order(wanted.ty()), texts: Vec::new(), pieces: Vec::new() }
+        let derivation = wanted.derived.map(|derived| derived.derivation.clone());
+        Encoder { derivation, is_ordered: has_order(wanted.ty()), texts: Vec::new(), pieces: Vec::new() }
+    }
+
+    /// Chooses what it reads of shredded documents.
+    fn narrow(&mut self, documents: &ShreddedColumn<'_>) -> Source {
+        let Some(derivation) = &self.derivation else { return Source::Assembled(documents.select_values(&[])) };
+        let (source, rest) = derivation.narrow(documents);
+        self.derivation = rest;
+        source
     }
 
     fn compute(&self, stored: ArrayRef) -> Result<ArrayRef> {
-        match &self.derive {
-            Some(derive) => derive(&stored),
+        match &self.derivation {
+            Some(derivation) => derivation.derive(&stored),
             None => Ok(stored),
         }
     }

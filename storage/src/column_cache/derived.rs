@@ -9,9 +9,16 @@ use sightline_types::sql_type::SqlType;
 use crate::catalog::{ColumnDef, TableDef};
 use crate::error::Result;
 use crate::ids::ColumnId;
+use crate::table::shredding::{ShreddedColumn, Source};
 
-/// Computes a value for each row, deleted ones included. The same rows must always give the same values.
-pub type Derivation = Arc<dyn Fn(&ArrayRef) -> Result<ArrayRef> + Send + Sync>;
+/// Computes a column from another.
+pub trait Derivation: Send + Sync {
+    /// A value for each row, deleted ones included. The same rows must always give the same values.
+    fn derive(&self, source: &ArrayRef) -> Result<ArrayRef>;
+
+    /// What has to be read of shredded documents for the same values, and what remains to be done with that.
+    fn narrow(&self, source: &ShreddedColumn<'_>) -> (Source, Option<Arc<dyn Derivation>>);
+}
 
 /// A function of one column. In a list of positions, derived columns are numbered after the table's own.
 #[derive(Clone)]
@@ -21,7 +28,7 @@ pub struct DerivedColumn {
     /// Identifies the derivation.
     pub name: Arc<str>,
     pub ty: SqlType,
-    pub derive: Derivation,
+    pub derivation: Arc<dyn Derivation>,
 }
 
 impl fmt::Debug for DerivedColumn {

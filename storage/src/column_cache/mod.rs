@@ -9,11 +9,14 @@
 //!
 //! Columns belong to their part and go with it. They hold all of its rows, also deleted ones, which readers leave out: so a
 //! deletion costs nothing here, and a reader of an older snapshot sees its own rows.
+//!
+//! Columns that are derived from hot rows are kept as well (`hot.rs`).
 
 pub mod chunks;
 mod decode;
 mod derived;
 mod heat;
+mod hot;
 mod intern;
 mod load;
 mod plain;
@@ -39,6 +42,7 @@ use self::decode::{Decoded, decode};
 pub use self::derived::{Derivation, DerivedColumn};
 use self::derived::{Key, Wanted};
 use self::heat::{Heat, WARM};
+use self::hot::HotColumns;
 pub use self::load::Load;
 pub use self::plain::Column;
 pub use self::values::Values;
@@ -73,6 +77,7 @@ pub struct ColumnCache {
     limit: u64,
     /// Parts that have some.
     parts: Mutex<Vec<Weak<PartColumns>>>,
+    hot: Mutex<HotColumns>,
     wishes: Sender<Wish>,
     /// Limits the loads that run at once, since each holds a decoded row group that is not yet counted.
     loads: Arc<Semaphore>,
@@ -179,6 +184,7 @@ impl ColumnCache {
             memory: memory.clone(),
             limit,
             parts: Mutex::default(),
+            hot: Mutex::default(),
             wishes,
             loads: Arc::new(Semaphore::new(std::thread::available_parallelism().map_or(1, NonZero::get))),
             pressed: Mutex::default(),
@@ -291,6 +297,7 @@ impl ColumnCache {
     #[boxed]
     async fn decode_columns(&self, part: &Part, mut columns: Vec<Wanted<'_>>) -> Result<bool> {
         let now = Instant::now();
+        self.hot.lock().sweep(u64::MAX);
         let known = part.columns.known(&columns, part.meta.rows, now);
         let coldest = known.iter().map(|(heat, _)| *heat).fold(f64::INFINITY, f64::min);
         if !self.has_room(known.iter().map(|(_, bytes)| bytes).sum(), coldest) {
@@ -388,7 +395,11 @@ impl Spare for ColumnCache {
         let before = self.spare_bytes();
         if before > 0 {
             *self.pressed.lock() = Some(Instant::now());
-            self.evict(bytes.max(self.limit / GIVEN_FRACTION), f64::INFINITY, true);
+            if !self.evict(bytes.max(self.limit / GIVEN_FRACTION), f64::INFINITY, true) {
+                let hot = std::mem::take(&mut *self.hot.lock());
+                // Freed without the lock.
+                drop(hot);
+            }
         }
         before.saturating_sub(self.spare_bytes())
     }

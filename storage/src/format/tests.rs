@@ -83,6 +83,7 @@ fn part() -> PartMeta {
         ],
         created_at: 123_456,
         raw_bytes: 0,
+        is_shredded: false,
         key: None,
     }
 }
@@ -272,7 +273,7 @@ fn a_roles_password_is_kept() {
 
 #[test]
 fn what_maintenance_does_is_read() {
-    let part = PartMeta { raw_bytes: 1 << 33, row_base: None, ..part() };
+    let part = PartMeta { raw_bytes: 1 << 33, row_base: None, is_shredded: true, ..part() };
     let gone = PartDeletes { path: part.path.clone(), at: Index(41), positions: [3, 17].into() };
     let ops = vec![Op::Replace {
         table: TableId(1_048_600),

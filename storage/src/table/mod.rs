@@ -16,6 +16,8 @@ pub(crate) use memory::compacted;
 pub use crate::parts::Part;
 pub use crate::snapshot::TableSnapshot;
 
+pub use sightline_parts::shredding;
+
 // Released paths.
 pub use sightline_parts::bulk::{self, BULK_BUFFERS, BulkWriter};
 pub use sightline_parts::delete::{self, Deletes, Deletion, LiveMasks, PartDeletes};

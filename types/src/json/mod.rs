@@ -5,6 +5,7 @@ mod compare;
 pub mod lexer;
 pub mod number;
 pub mod value;
+pub mod walk;
 
 use crate::function_error::FunctionError;
 

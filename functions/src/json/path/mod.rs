@@ -3,6 +3,7 @@
 mod datetime;
 mod eval;
 mod lexer;
+mod members;
 mod parse;
 
 use std::collections::HashMap;
@@ -15,6 +16,7 @@ use sightline_types::function_error::FunctionError;
 use sightline_types::json::value::Value;
 
 use self::eval::{Evaluation, Fault, Item};
+pub(super) use self::members::list_read_members;
 use self::parse::{Path, parse};
 use super::sets::Rows;
 use crate::set::{SetFunction, SetRows};

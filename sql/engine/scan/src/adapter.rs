@@ -17,13 +17,16 @@ use datafusion::logical_expr::ColumnarValue;
 use datafusion::physical_expr::PhysicalExpr;
 use datafusion::physical_expr::expressions::{CastExpr, Column, Literal};
 use datafusion::physical_expr_adapter::{PhysicalExprAdapter, PhysicalExprAdapterFactory};
+use sightline_functions::error::to_datafusion;
 use sightline_storage::catalog::{ColumnDef, TableDef};
 use sightline_storage::numeric;
+use sightline_storage::table::shredding::{ShreddedColumn, Source};
 use sightline_storage::table::stored::{converted, missing_value};
 use sightline_types::codec::float::normalize_nans;
 
 use crate::Place;
 use crate::extracted::ExtractedColumns;
+use crate::shredded::build_source_expr;
 
 /// A table's columns as parts know them. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -109,7 +112,10 @@ impl PartAdapter {
         let Some(known) = self.columns.by_name.get(column.name()) else {
             if let Some(extracted) = self.columns.extracted.list().iter().find(|e| e.field.name() == column.name()) {
                 let documents = Column::new(self.table.field(extracted.source).name(), extracted.source);
-                return Ok(extracted.build_expr(self.column(&documents)?));
+                return Ok(match self.find_shredded(documents.name())? {
+                    Some(shredded) => extracted.build_shredded_expr(&shredded, &self.part),
+                    None => extracted.build_expr(self.column(&documents)?),
+                });
             }
             // Made by the reader.
             if column.name() == Place::POSITION
@@ -123,7 +129,11 @@ impl PartAdapter {
             let metadata = FieldMetadata::from(known.field.as_ref());
             return Ok(Arc::new(Literal::new_with_metadata(known.missing.clone(), Some(metadata))));
         };
-        let read = Arc::new(Column::new(&known.stored_name, position));
+        let read = build_source_expr(
+            Source::of_column(&self.part, position).map_err(to_datafusion)?,
+            &self.part,
+            &known.field,
+        );
         if self.columns.has_nan && known.field.data_type().is_floating() {
             return Ok(Arc::new(LegacyColumn { read, field: known.field.clone() }));
         }
@@ -134,6 +144,12 @@ impl PartAdapter {
             return Ok(Arc::new(LegacyColumn { read, field: known.field.clone() }));
         }
         Ok(Arc::new(CastExpr::new_with_target_field(read, known.field.clone(), None)))
+    }
+
+    /// The table's column of this name, if the part stores paths of it.
+    fn find_shredded(&self, name: &str) -> Result<Option<ShreddedColumn<'_>>> {
+        let stored = self.columns.by_name.get(name).and_then(|known| self.part.column_with_name(&known.stored_name));
+        stored.map_or(Ok(None), |(position, _)| ShreddedColumn::find(&self.part, position).map_err(to_datafusion))
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, BooleanArray, UInt64Array};
+use arrow::array::{ArrayRef, BooleanArray, RecordBatch, UInt64Array};
 use arrow::datatypes::{Schema, SchemaRef};
 use datafusion::common::pruning::PruningStatistics;
 use datafusion::common::{self, Result, ScalarValue};
@@ -16,6 +16,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
 use object_store::path::Path as ObjectPath;
 use parking_lot::Mutex;
+use sightline_functions::error::to_datafusion;
 use sightline_storage::catalog::TableDef;
 use sightline_storage::column_cache::{self, Chunk, ColumnCache, Values, Zones, chunks};
 use sightline_storage::parts::Part;
@@ -90,6 +91,16 @@ impl DecodedParts {
     /// One column of a part, if it is in memory.
     pub(crate) fn peek_column(&self, part: &Part, position: usize) -> Option<Arc<column_cache::EncodedColumn>> {
         self.cache.peek_derived(&self.def, self.extracted.list_derived(), part, &[position])?.pop()
+    }
+
+    pub(crate) fn keeps_hot(&self) -> bool {
+        self.cache.keeps_hot()
+    }
+
+    /// A block of a hot chunk, if the column at this position is extracted.
+    pub(crate) fn extract_hot(&self, position: usize, chunk: &RecordBatch, from: usize) -> Option<Result<Values>> {
+        let column = self.extracted.find_derived(position)?;
+        Some(self.cache.derive_hot(column, chunk.column(column.source), from).map_err(to_datafusion))
     }
 
     /// Counts a use of these columns, so that they are cached if it is repeated.

@@ -77,11 +77,12 @@ pub(crate) fn may_skip_most(
         let covered = count(range.least.max(least), range.greatest.min(greatest));
         Some(!range.negated && covered < count(least, greatest) * NARROW_SHARE)
     };
-    let is_lookup = |expr: &Expr| {
-        expr.downcast_ref::<BinaryExpr>().is_some_and(|binary| *binary.op() == Operator::Eq)
-            || expr.downcast_ref::<InListExpr>().is_some_and(|list| !list.negated())
-    };
-    let is_stored = |expr: &Expr| collect_columns(expr).iter().all(|column| extracted.find(column.index()).is_none());
-    ranges.iter().any(|range| is_narrow(range) == Some(true))
-        || others.iter().any(|expr| is_lookup(expr) && is_stored(expr))
+    ranges.iter().any(|range| is_narrow(range) == Some(true)) || others.iter().any(|expr| is_lookup(expr, extracted))
+}
+
+/// Whether a condition asks for single values of stored columns.
+pub(crate) fn is_lookup(expr: &Expr, extracted: &ExtractedColumns) -> bool {
+    let is_equality = expr.downcast_ref::<BinaryExpr>().is_some_and(|binary| *binary.op() == Operator::Eq)
+        || expr.downcast_ref::<InListExpr>().is_some_and(|list| !list.negated());
+    is_equality && collect_columns(expr).iter().all(|column| extracted.find(column.index()).is_none())
 }

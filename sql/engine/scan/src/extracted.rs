@@ -1,7 +1,7 @@
 //! Paths of `jsonb` columns that a scan returns as columns of their own, behind those of the table.
 //!
-//! The column cache keeps them without their documents. For hot rows and for Parquet, a reference to one is replaced by the
-//! expression that computes it.
+//! The column cache keeps them without their documents. Elsewhere, a reference to one is replaced by the expression that
+//! computes it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,10 +15,13 @@ use datafusion::logical_expr::ColumnarValue;
 use datafusion::physical_expr::PhysicalExpr;
 use datafusion::physical_expr::expressions::Column;
 use sightline_functions::json::Extraction;
-use sightline_storage::column_cache::DerivedColumn;
+use sightline_storage::column_cache::{Derivation, DerivedColumn};
+use sightline_storage::table::shredding::{ShreddedColumn, Source};
 use sightline_types::error::Error;
+use sightline_types::sql_type::SqlType;
 
 use crate::filter::Expr;
+use crate::shredded::{build_source_expr, narrow_extraction};
 
 /// A path of a stored column.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -44,13 +47,30 @@ impl ExtractedColumn {
         Arc::new(ExtractExpr { documents, column: self.clone() })
     }
 
+    /// The expression that computes it from the columns of a part.
+    pub(crate) fn build_shredded_expr(&self, documents: &ShreddedColumn<'_>, part: &Schema) -> Expr {
+        let (source, rest) = narrow_extraction(&self.extraction, documents);
+        let read = build_source_expr(source, part, &SqlType::Jsonb.field_ref(self.field.name()));
+        match rest {
+            Some(extraction) => ExtractedColumn { extraction, ..self.clone() }.build_expr(read),
+            None => read,
+        }
+    }
+
     fn to_derived(&self) -> DerivedColumn {
-        let column = self.clone();
-        let derive = move |documents: &ArrayRef| {
-            column.evaluate(documents).map_err(|e| Error::internal("a path could not be extracted").source(e))
-        };
         let (name, ty) = (self.extraction.to_string().into(), self.extraction.result_type());
-        DerivedColumn { source: self.source, name, ty, derive: Arc::new(derive) }
+        DerivedColumn { source: self.source, name, ty, derivation: Arc::new(self.clone()) }
+    }
+}
+
+impl Derivation for ExtractedColumn {
+    fn derive(&self, documents: &ArrayRef) -> Result<ArrayRef, Error> {
+        self.evaluate(documents).map_err(|e| Error::internal("a path could not be extracted").source(e))
+    }
+
+    fn narrow(&self, documents: &ShreddedColumn<'_>) -> (Source, Option<Arc<dyn Derivation>>) {
+        let (source, rest) = narrow_extraction(&self.extraction, documents);
+        (source, rest.map(|extraction| Arc::new(ExtractedColumn { extraction, ..self.clone() }) as _))
     }
 }
 
@@ -81,6 +101,11 @@ impl ExtractedColumns {
     /// The one at this position of the scan's schema.
     pub(crate) fn find(&self, position: usize) -> Option<&ExtractedColumn> {
         self.columns.get(position.checked_sub(self.first)?)
+    }
+
+    /// As [`find`](ExtractedColumns::find), for the column cache.
+    pub(crate) fn find_derived(&self, position: usize) -> Option<&DerivedColumn> {
+        self.derived.get(position.checked_sub(self.first)?)
     }
 
     /// An expression over the scan's schema, with stored columns only.

@@ -13,7 +13,7 @@
 //! 5. Hot chunks are read by [`memory`], which skips chunks by zone maps computed once a chunk ([`ZoneCache`]).
 //! 6. So are parts of which all columns that are needed are decoded already, or are worth decoding now ([`decoded`], [`demand`]).
 //! 7. The filter above a scan runs inside it ([`fused`], [`filter`]), and wide rows under a LIMIT are read last ([`late`]).
-//! 8. Paths of `jsonb` documents can be columns of the scan ([`extracted`]).
+//! 8. Paths of `jsonb` documents can be columns of the scan ([`extracted`]), and of a part ([`shredded`]).
 
 mod adapter;
 mod bounds;
@@ -34,6 +34,7 @@ pub mod meter;
 mod places;
 mod ranked;
 mod reader;
+mod shredded;
 mod source;
 mod statistics;
 pub mod table;

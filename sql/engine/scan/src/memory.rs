@@ -20,11 +20,11 @@ use datafusion_datasource::morsel::{Morsel, MorselPlan, MorselPlanner};
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use parking_lot::Mutex;
-use sightline_storage::column_cache::Values;
+use sightline_storage::column_cache::{CHUNK_ROWS, Values};
 use sightline_storage::table::memory::Coalescer;
 
 use crate::coded::CodedOutput;
-use crate::decoded::{DecodedPart, DecodedZones};
+use crate::decoded::{DecodedPart, DecodedParts, DecodedZones};
 use crate::demand::Demand;
 use crate::extracted::ExtractedColumns;
 use crate::filter::selection::Block;
@@ -36,7 +36,7 @@ use crate::places::{Place, count_positions};
 use crate::zones::{Pruner, RunZones, ZoneCache};
 
 /// The most rows of a batch: larger chunks are cut, so that operators above keep to their memory.
-const BATCH_ROWS_MAX: usize = 8192;
+const BATCH_ROWS_MAX: usize = CHUNK_ROWS;
 /// After so many chunks a dynamic filter (join, TopK) is looked at again.
 const RECHECK_CHUNKS: usize = 8;
 /// After so many chunks without a row that passes there is an empty batch: else nobody could stop the scan of a whole part, and the
@@ -97,6 +97,8 @@ pub(crate) struct MemoryScan {
     /// Over `projected_schema`.
     projector: Projector,
     coded: Option<CodedOutput>,
+    /// Supplies the extracted columns of hot chunks.
+    cache: Option<DecodedParts>,
     demand: Demand,
     /// Decides which chunks to skip.
     pruner: Option<Pruner>,
@@ -167,6 +169,7 @@ impl MemoryScan {
             projected_schema,
             projector,
             coded: None,
+            cache: None,
             demand,
             first,
             hot_pruned: count("hot_chunks_pruned"),
@@ -190,6 +193,10 @@ impl MemoryScan {
             });
         }
         self
+    }
+
+    pub(crate) fn with_cache(self, cache: Option<DecodedParts>) -> MemoryScan {
+        MemoryScan { cache, ..self }
     }
 
     /// The positions in the table of the columns that it reads.
@@ -271,8 +278,8 @@ impl Morsel for MemoryMorsel {
 struct Cursor {
     morsel: MemoryMorsel,
     chunk: usize,
-    /// Blocks of the current chunk, last one first.
-    pending: Vec<Block>,
+    /// The numbers of the current chunk's blocks that are still to be read.
+    pending: Range<usize>,
     /// Made when it is first needed.
     empty: Option<RecordBatch>,
     tracking: Option<DynamicFilterTracking>,
@@ -288,8 +295,7 @@ impl Cursor {
     fn new(morsel: MemoryMorsel) -> Cursor {
         let tracking = morsel.scan.pruner.as_ref().map(|p| DynamicFilterTracking::classify(p.predicate()));
         let order = morsel.order();
-        let mut cursor =
-            Cursor { morsel, chunk: 0, pending: Vec::new(), empty: None, tracking, keep: None, order, done: 0 };
+        let mut cursor = Cursor { morsel, chunk: 0, pending: 0..0, empty: None, tracking, keep: None, order, done: 0 };
         cursor.prune();
         cursor
     }
@@ -298,7 +304,8 @@ impl Cursor {
         let empty_chunks_max = if self.morsel.scan.applies_output_filter { 1 } else { EMPTY_CHUNKS_MAX };
         let mut chunks = 0;
         loop {
-            while let Some(block) = self.pending.pop() {
+            for number in self.pending.by_ref() {
+                let Some(block) = self.morsel.build_block(self.chunk, number)? else { continue };
                 if let Some(batch) = self.morsel.scan.read_block(&block, &self.morsel.rows, self.chunk)? {
                     return Ok(Some(batch));
                 }
@@ -310,8 +317,10 @@ impl Cursor {
             chunks += 1;
             let Some(chunk) = self.next_chunk() else { return Ok(None) };
             self.chunk = chunk;
-            self.pending = self.morsel.blocks(chunk)?;
-            self.pending.reverse();
+            self.pending = match &self.morsel.rows {
+                Rows::Hot(run) => 0..run.chunks[chunk].num_rows().div_ceil(BATCH_ROWS_MAX),
+                Rows::Part(_) => 0..1,
+            };
         }
     }
 
@@ -354,31 +363,30 @@ impl Cursor {
 }
 
 impl MemoryMorsel {
-    /// One chunk in the columns of `need_schema`, cut into blocks.
-    fn blocks(&self, chunk: usize) -> Result<Vec<Block>> {
+    /// One block of a chunk in the columns of `need_schema`; none if all its rows are deleted.
+    fn build_block(&self, chunk: usize, number: usize) -> Result<Option<Block>> {
         let batch = match &self.rows {
             Rows::Hot(run) => &run.chunks[chunk],
             Rows::Part(part) => {
-                let Some(block) = part.block(chunk)? else { return Ok(Vec::new()) };
+                let Some(block) = part.block(chunk)? else { return Ok(None) };
                 self.scan.decoded_rows.add(block.live.as_ref().map_or(block.rows, |live| live.count_set_bits()));
-                return Ok(vec![block]);
+                return Ok(Some(block));
             }
         };
-        let block = |from: usize| {
-            let rows = BATCH_ROWS_MAX.min(batch.num_rows() - from);
-            // Hidden columns that the chunk lacks are generated.
-            let column = |position: &usize| match (batch.columns().get(*position), &self.file_number) {
-                (Some(column), _) if rows == column.len() => Ok(column.clone()),
-                (Some(column), _) => Ok(column.slice(from, rows)),
-                (None, Some(number)) if self.scan.schema.field(*position).name() == Place::PART => {
-                    number.to_array_of_size(rows)
-                }
-                (None, _) => Ok(count_positions(((chunk as u64) << ROW_BITS) + from as u64, rows)),
-            };
-            let columns = self.scan.need.iter().map(|position| column(position).map(Values::Plain));
-            Ok(Block { columns: columns.collect::<Result<_>>()?, rows, live: None })
+        let from = number * BATCH_ROWS_MAX;
+        let rows = BATCH_ROWS_MAX.min(batch.num_rows() - from);
+        // Hidden columns that the chunk lacks are generated.
+        let column = |position: usize| match (batch.columns().get(position), &self.file_number) {
+            (Some(column), _) if rows == column.len() => Ok(column.clone()),
+            (Some(column), _) => Ok(column.slice(from, rows)),
+            (None, Some(number)) if self.scan.schema.field(position).name() == Place::PART => {
+                number.to_array_of_size(rows)
+            }
+            (None, _) => Ok(count_positions(((chunk as u64) << ROW_BITS) + from as u64, rows)),
         };
-        (0..batch.num_rows()).step_by(BATCH_ROWS_MAX).map(block).collect()
+        let extract = |position: usize| self.scan.cache.as_ref()?.extract_hot(position, batch, from);
+        let columns = self.scan.need.iter().map(|at| extract(*at).unwrap_or_else(|| column(*at).map(Values::Plain)));
+        Ok(Some(Block { columns: columns.collect::<Result<_>>()?, rows, live: None }))
     }
 
     /// The chunks of the range, those first that begin the order of a column.

@@ -25,7 +25,7 @@ use object_store::ObjectStore;
 use parking_lot::Mutex;
 
 use crate::decoded::{DecodedPart, DecodedParts, Loading, Lookup, PartExtension};
-use crate::demand::{Demand, may_skip_most};
+use crate::demand::{Demand, is_lookup, may_skip_most};
 use crate::extracted::ExtractedColumns;
 use crate::filter::{needs_guard, split_conjuncts};
 use crate::fused::{BatchFilter, MorselAdapter, OutputFilter, adapt_morsels};
@@ -170,6 +170,14 @@ impl HybridSource {
             && !self.filter().is_some_and(is_selective)
     }
 
+    /// Whether paths are extracted from whole hot chunks and cached. After a lookup, extracting them from the rows that are
+    /// left costs little.
+    fn caches_hot_paths(&self) -> bool {
+        let conjuncts = split_conjuncts(self.filter().as_slice());
+        self.decoded.as_ref().is_some_and(DecodedParts::keeps_hot)
+            && !conjuncts.iter().any(|conjunct| is_lookup(conjunct, &self.extracted))
+    }
+
     /// This source with another inner one, as one of its own methods made it, which may need other columns.
     fn with_inner(&self, inner: &Arc<dyn FileSource>) -> Result<HybridSource> {
         let decoded = self.decoded.as_ref().map(DecodedParts::undecided);
@@ -213,9 +221,10 @@ impl FileSource for HybridSource {
             MemoryScan::new(&self.inner, computed, filter, self.first.clone(), self.demand(), partition, meter.clone())
         };
         let memory = build_scan(&ExtractedColumns::default())?;
-        let memory = Arc::new(memory.with_codes(&self.coded, MetricBuilder::new(self.metrics()), partition));
-        let hot =
-            if self.extracted.list().is_empty() { memory.clone() } else { Arc::new(build_scan(&self.extracted)?) };
+        let memory = memory.with_codes(&self.coded, MetricBuilder::new(self.metrics()), partition);
+        let memory = Arc::new(memory.with_cache(self.decoded.clone()));
+        let is_shared = self.extracted.list().is_empty() || self.caches_hot_paths();
+        let hot = if is_shared { memory.clone() } else { Arc::new(build_scan(&self.extracted)?) };
         let batch_filter = self.output_filter.clone().map(|filter| BatchFilter::new(filter) as _);
         let renewal = meter.clone().filter(|meter| meter.is_leased()).map(|meter| Arc::new(LeaseRenewal(meter)) as _);
         let meter = meter.map(|meter| Arc::new(ParquetMeter::new(meter, &self.inner, memory.need(), partition)) as _);

@@ -46,6 +46,7 @@ fn list(ledger: &Arc<Ledger>, path: &str) -> Listed {
         columns: Vec::new(),
         created_at: 0,
         raw_bytes: 0,
+        is_shredded: false,
         key: None,
     };
     ledger.pin(&Arc::new(meta));

@@ -75,6 +75,7 @@ fn part(text: &str) -> Arc<Part> {
         columns: vec![ColumnStats { column: ColumnId(1), nulls: 0, bounds: keys, exact: true }],
         created_at: 0,
         raw_bytes: size * MIB,
+        is_shredded: false,
         key: None,
     };
     let all = rows as u32;
@@ -99,7 +100,7 @@ fn check(clustered: bool, terms: Terms, parts: &str, expected: &str) {
 
 #[test]
 fn what_is_due() {
-    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: None };
+    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: None, may_shred: true };
     for (parts, expected) in [
         ("", ""),
         ("a:1 b:1 c:1", ""),
@@ -137,7 +138,7 @@ fn what_is_due() {
 #[test]
 fn what_can_be_done_if_somebody_asks() {
     let asked = ["a", "b", "c"].map(str::to_string).into();
-    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: Some(&asked) };
+    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: Some(&asked), may_shred: true };
     for (parts, expected) in [
         ("a:1", ""),
         ("a:1 b:1", "small a+b"),
@@ -167,7 +168,7 @@ fn what_can_be_done_if_somebody_asks() {
 
 #[test]
 fn sorted_parts_that_lie_over_one_another() {
-    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: None };
+    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: None, may_shred: true };
     let many =
         |n: usize| (0..n).map(|i| format!("{}:200[{i}..50]", (b'a' + i as u8) as char)).collect::<Vec<_>>().join(" ");
     check(true, terms, &many(8), "");
@@ -221,7 +222,7 @@ impl Simulation {
 
 #[test]
 fn a_steady_feed_is_rewritten_a_few_times() {
-    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: None };
+    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: None, may_shred: true };
     let mut simulation = Simulation::default();
     for _ in 0..200 {
         simulation.add(0, Simulation::KEYS);
@@ -234,7 +235,7 @@ fn a_steady_feed_is_rewritten_a_few_times() {
 #[test]
 fn optimize_writes_each_row_once_if_the_readers_fit() {
     let asked = HashSet::new();
-    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: Some(&asked) };
+    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: Some(&asked), may_shred: true };
     for (parts, most) in [(60, 60), (200, 600)] {
         let mut simulation = Simulation::default();
         (0..parts).for_each(|_| simulation.add(0, Simulation::KEYS));

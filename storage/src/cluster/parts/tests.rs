@@ -39,6 +39,7 @@ fn list(ledger: &Arc<Ledger>, path: &str) -> Part {
         columns: Vec::new(),
         created_at: 0,
         raw_bytes: 0,
+        is_shredded: false,
         key: None,
     };
     Part::listed(meta, Some(Deleter::Ledger(ledger.clone())))

@@ -22,6 +22,7 @@ use sightline_storage::catalog::ColumnDef;
 use sightline_storage::parts::Part;
 use sightline_storage::snapshot::TableSnapshot;
 use sightline_storage::table::memory::compacted;
+use sightline_storage::table::shredding::has_templates;
 use sightline_storage::table::stored::{converted, missing_value};
 
 const WINDOWS: usize = 32;
@@ -150,7 +151,9 @@ async fn read_window(
     let Some(leaf) = chunks.iter().position(|chunk| chunk.column_descr().name() == column.stored_name) else {
         return Ok(None);
     };
-    if chunks[leaf].uncompressed_size() > chunks[leaf].num_values().saturating_mul(VALUE_BYTES_MAX) {
+    // Assembling documents would cost more than their sample is worth.
+    let is_shredded = builder.schema().field_with_name(&column.stored_name).is_ok_and(has_templates);
+    if is_shredded || chunks[leaf].uncompressed_size() > chunks[leaf].num_values().saturating_mul(VALUE_BYTES_MAX) {
         return Ok(None);
     }
     let mask = ProjectionMask::leaves(builder.parquet_schema(), [leaf]);

@@ -3,6 +3,7 @@
 use arrow::datatypes::FieldRef;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{Column, DFSchema, DFSchemaRef, HashSet, Result, ScalarValue, TableReference};
+use datafusion::logical_expr::expr::ScalarFunction;
 use datafusion::logical_expr::utils::{conjunction, split_conjunction_owned};
 use datafusion::logical_expr::{Expr, LogicalPlan, lit, when};
 use sightline_functions::json::{Extraction, LeafTest};
@@ -135,7 +136,13 @@ type Origin = (usize, usize);
 
 impl Paths<'_> {
     pub(super) fn replace_in(&mut self, expr: Expr) -> Result<Transformed<Expr>> {
-        expr.transform_down(|expr| {
+        expr.transform_down(|mut expr| {
+            if let Expr::ScalarFunction(call) = &mut expr
+                && let Some(members) = self.select_members(call)
+            {
+                call.args[0] = members;
+                return Ok(Transformed::yes(expr));
+            }
             let replacement = match self.split_containment(&expr) {
                 // A missing member is false, and only a missing document is NULL.
                 Some((origin, path, tests)) => {
@@ -179,6 +186,14 @@ impl Paths<'_> {
             LeafTest::Contains(leaf, value) => call.func.call(vec![self.request(origin, leaf), to_text(value)]),
         };
         Some((origin, path, conjunction(tests.into_iter().map(build))?))
+    }
+
+    /// For a function of a path and a constant `jsonpath`: a column with only the members that it reads.
+    fn select_members(&mut self, call: &ScalarFunction) -> Option<Expr> {
+        let [document, jsonpath, ..] = &call.args[..] else { return None };
+        let jsonpath = read_constant(jsonpath)?.try_as_str()??;
+        let (origin, path) = self.find_path(document)?;
+        Some(self.request(origin, path.select_members(call.name(), jsonpath)?))
     }
 
     fn find_path(&self, expr: &Expr) -> Option<(Origin, Extraction)> {

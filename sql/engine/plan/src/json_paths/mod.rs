@@ -72,7 +72,7 @@ fn rewrite(plan: LogicalPlan, demand: Demand, names: &mut Names) -> Result<Logic
     }
 }
 
-/// Replaces the paths in a node's expressions, and rewrites its inputs. Its schema is not made anew.
+/// Replaces the paths in a node's expressions, and rewrites its inputs. It keeps its schema.
 fn rewrite_node(mut node: LogicalPlan, mut inputs: Vec<Input>, names: &mut Names) -> Result<LogicalPlan> {
     if inputs.iter().any(|input| !input.documents.is_empty() || !input.demand.is_empty()) {
         let paths = RefCell::new(Paths { inputs: &mut inputs, names });

@@ -1,13 +1,13 @@
 //! Finds the members and items of a text that is known to be JSON, as slices of it.
 //!
-//! Unlike `scan`, it checks nothing: it only looks for the quotes and brackets that end a value, and reads strings eight
+//! Unlike the lexer, it checks nothing: it only looks for the quotes and brackets that end a value, and reads strings eight
 //! bytes at a time. For a text that is not JSON the results are arbitrary.
 
-use sightline_types::json::lexer::{Result, unescape};
+use super::lexer::{Result, unescape};
 
 /// Which member counts if an object has a key twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Keys {
+pub enum Keys {
     /// As in `json`, where the last one counts.
     Repeated,
     /// As in `jsonb`, so that a search can stop at its key.
@@ -50,7 +50,7 @@ impl<'a> Cursor<'a> {
 
 /// The position after the closing quote of a string that is open at `at`.
 #[inline]
-pub(super) fn skip_string(bytes: &[u8], mut at: usize) -> usize {
+pub fn skip_string(bytes: &[u8], mut at: usize) -> usize {
     const ONES: u64 = u64::from_ne_bytes([1; 8]);
     // Only the lowest flag is sure to mark a byte that is zero.
     let flag_zeros = |word: u64| word.wrapping_sub(ONES) & !word & (ONES << 7);
@@ -90,14 +90,14 @@ fn skip_container(bytes: &[u8], mut at: usize) -> usize {
 
 /// The keys, in their quotes, and the values of an object. None for any other value.
 #[inline]
-pub(super) fn list_members(text: &str) -> Option<impl Iterator<Item = (&str, &str)>> {
+pub fn list_members(text: &str) -> Option<impl Iterator<Item = (&str, &str)>> {
     let mut cursor = Cursor::open(text, b'{')?;
     Some(std::iter::from_fn(move || Some((cursor.next()?, cursor.next()?))))
 }
 
 /// The items of an array. None for any other value.
 #[inline]
-pub(super) fn list_items(text: &str) -> Option<impl Iterator<Item = &str>> {
+pub fn list_items(text: &str) -> Option<impl Iterator<Item = &str>> {
     let mut cursor = Cursor::open(text, b'[')?;
     Some(std::iter::from_fn(move || cursor.next()))
 }
@@ -107,7 +107,7 @@ pub(super) fn list_items(text: &str) -> Option<impl Iterator<Item = &str>> {
 /// # Errors
 /// 22P02 or 22P05 for an escape of `json` that stands for no character.
 #[inline]
-pub(super) fn is_string(written: &str, string: &str) -> Result<bool> {
+pub fn is_string(written: &str, string: &str) -> Result<bool> {
     let [b'"', inner @ .., _] = written.as_bytes() else { return Ok(false) };
     // An escape is longer than its character, so the first difference must be at one.
     match inner.iter().zip(string.bytes()).find(|(written, wanted)| **written != *wanted || **written == b'\\') {
@@ -119,7 +119,7 @@ pub(super) fn is_string(written: &str, string: &str) -> Result<bool> {
 
 /// # Errors
 /// As [`is_string`].
-pub(super) fn find_member<'a>(text: &'a str, key: &str, keys: Keys) -> Result<Option<&'a str>> {
+pub fn find_member<'a>(text: &'a str, key: &str, keys: Keys) -> Result<Option<&'a str>> {
     let Some(members) = list_members(text) else { return Ok(None) };
     let mut found = None;
     for (written, value) in members {
@@ -134,13 +134,13 @@ pub(super) fn find_member<'a>(text: &'a str, key: &str, keys: Keys) -> Result<Op
 }
 
 /// The item at this position, from the end if it is negative.
-pub(super) fn find_item(text: &str, position: i64) -> Option<&str> {
+pub fn find_item(text: &str, position: i64) -> Option<&str> {
     let from_start = if position < 0 { position + list_items(text)?.count() as i64 } else { position };
     list_items(text)?.nth(usize::try_from(from_start).ok()?)
 }
 
 /// As [`find_item`], where a scalar stands for an array of one item.
-pub(super) fn find_jsonb_item(text: &str, position: i32) -> Option<&str> {
+pub fn find_jsonb_item(text: &str, position: i32) -> Option<&str> {
     if text.starts_with(['{', '[']) {
         find_item(text, position.into())
     } else {
@@ -152,7 +152,7 @@ pub(super) fn find_jsonb_item(text: &str, position: i32) -> Option<&str> {
 ///
 /// # Errors
 /// As [`is_string`].
-pub(super) fn follow_path<'a, 'p>(
+pub fn follow_path<'a, 'p>(
     text: &'a str,
     path: impl Iterator<Item = Option<&'p str>>,
     keys: Keys,
@@ -171,7 +171,7 @@ pub(super) fn follow_path<'a, 'p>(
 }
 
 /// A position in an array as C's `strtoint` reads it.
-pub(super) fn parse_position(step: &str) -> Option<i64> {
+pub fn parse_position(step: &str) -> Option<i64> {
     let step = step.trim_start_matches([' ', '\t', '\n', '\r', '\u{b}', '\u{c}']);
     step.parse::<i32>().ok().map(i64::from)
 }
