@@ -23,6 +23,11 @@ class RangeJoins(ServerTest):
             ("b.since >= a.since AND b.since < a.since + interval '90 seconds'", 2 * ROWS - 1),
             ("a.since <= b.since AND (a.until IS NULL OR b.since < a.until)", 2 * ROWS - 1),
             ("a.k = b.k AND b.i BETWEEN a.i - 2 AND a.i", 2 * ROWS - 2),
+            ("b.i > a.i AND b.i <= a.i + 2", 2 * ROWS - 3),
+            ("tsrange(a.since, a.until, '[]') @> b.since", 3 * ROWS - 3),
+            ("int4range(a.i, a.i + 2) && int4range(b.i, b.i + 2)", 3 * ROWS - 2),
+            ("inet '10.0.0.0' + b.i <<= set_masklen(inet '10.0.0.0' + a.i, 30)", 4 * ROWS - 6),
+            ("(a.since, a.since + interval '90 seconds') OVERLAPS (b.until, b.since)", 2 * ROWS - 2),
             ("b.since::text BETWEEN a.since::text AND a.since::text", ROWS),
         ):
             with self.subTest(condition):

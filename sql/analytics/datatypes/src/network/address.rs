@@ -54,6 +54,12 @@ impl Address {
             && (self.bits ^ other.bits) & !self.host_mask() == 0
     }
 
+    /// Codes for the first and the last address of its network: negative ones for IPv4, and the leading bits for IPv6.
+    pub(super) fn to_extent(self) -> [i64; 2] {
+        let encode = |bits: u128| if self.is_ipv6 { (bits >> 65) as i64 } else { bits as i64 - (1 << 32) };
+        [self.network().bits, self.bits | self.host_mask()].map(encode)
+    }
+
     fn write_bits(self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.bits.to_be_bytes()[16 - usize::from(self.width() / 8)..]);
     }

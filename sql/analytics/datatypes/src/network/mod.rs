@@ -2,10 +2,12 @@
 
 mod address;
 
+use std::sync::Arc;
+
 use arrow::array::{ArrayRef, BooleanArray, Int32Array, Int64Array, StringViewArray};
 use arrow::datatypes::{Int32Type, Int64Type};
 use sightline_context::registry::Registry;
-use sightline_passes::overload::{Call, CastContext, Overload};
+use sightline_passes::overload::{Call, CastContext, Extent, Overload};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::extension::Codec;
 use sightline_types::extension::ExtensionType::{self, Cidr, Inet};
@@ -141,7 +143,11 @@ fn merge(call: &Call, row: usize) -> Result<Address> {
 }
 
 fn list_operators() -> Vec<Overload> {
-    let test = |name, test: Test| Overload::operator(name, [INET, INET], Boolean, move |call| test_pairs(call, test));
+    let extent: Extent = Arc::new(|call, row| read(call, 0, row).to_extent());
+    let test = |name, test: Test| {
+        Overload::operator(name, [INET, INET], Boolean, move |call| test_pairs(call, test))
+            .with_extents([extent.clone(), extent.clone()])
+    };
     let combine = |name, refusal: &'static str, compute: fn(u128, u128) -> u128| {
         Overload::operator(name, [INET, INET], INET, move |call| {
             map_addresses(call, Inet, |row| {

@@ -4,10 +4,12 @@
 mod codec;
 mod value;
 
+use std::sync::Arc;
+
 use arrow::array::{ArrayRef, BinaryBuilder, BooleanArray, Date32Array, Int32Array, Int64Array, LargeBinaryArray};
 use arrow::datatypes::{Date32Type, Int32Type, Int64Type, TimestampMicrosecondType};
 use sightline_context::registry::Registry;
-use sightline_passes::overload::{Call, Overload};
+use sightline_passes::overload::{Call, Extent, Overload};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::extension::ExtensionType::{self, DateRange, Int4Range, Int8Range, NumRange, TsRange, TsTzRange};
 use sightline_types::sql_type::SqlType::{self, Boolean, Text};
@@ -126,10 +128,13 @@ fn list_operators(ty: ExtensionType) -> Vec<Overload> {
     let combine = |name, combine: Combine| {
         Overload::operator(name, [ty.sql(), ty.sql()], ty.sql(), move |call| combine_pairs(ty, call, combine))
     };
+    // Every range contains the empty one, which itself contains nothing else and overlaps nothing.
+    let (outer, inner) = (build_extent(ty, [i64::MAX, i64::MIN]), build_extent(ty, [i64::MIN, i64::MAX]));
+    let point: Extent = Arc::new(move |call, row| [read_element(ty, call, 0, row).to_code(); 2]);
     vec![
-        test("@>", contains),
-        test("<@", |a, b| contains(b, a)),
-        test("&&", |a, b| a.zip(b).is_some_and(|(a, b)| a.overlaps(b))),
+        test("@>", contains).with_extents([outer.clone(), inner.clone()]),
+        test("<@", |a, b| contains(b, a)).with_extents([inner, outer.clone()]),
+        test("&&", |a, b| a.zip(b).is_some_and(|(a, b)| a.overlaps(b))).with_extents([outer.clone(), outer.clone()]),
         test("<<", |a, b| a.zip(b).is_some_and(|(a, b)| a.precedes(b))),
         test(">>", |a, b| a.zip(b).is_some_and(|(a, b)| b.precedes(a))),
         test("&<", |a, b| a.zip(b).is_some_and(|(a, b)| a.upper.compare(b.upper).is_le())),
@@ -138,9 +143,19 @@ fn list_operators(ty: ExtensionType) -> Vec<Overload> {
         combine("+", unite),
         combine("*", |a, b| Ok(a.zip(b).and_then(|(a, b)| a.intersect(b)))),
         combine("-", |a, b| a.zip(b).map_or(Ok(a), |(a, b)| a.subtract(b))),
-        Overload::operator("@>", [ty.sql(), find_subtype(ty)], Boolean, move |call| test_elements(ty, call, 0)),
-        Overload::operator("<@", [find_subtype(ty), ty.sql()], Boolean, move |call| test_elements(ty, call, 1)),
+        Overload::operator("@>", [ty.sql(), find_subtype(ty)], Boolean, move |call| test_elements(ty, call, 0))
+            .with_extents([outer.clone(), point.clone()]),
+        Overload::operator("<@", [find_subtype(ty), ty.sql()], Boolean, move |call| test_elements(ty, call, 1))
+            .with_extents([point, outer]),
     ]
+}
+
+fn build_extent(ty: ExtensionType, empty: [i64; 2]) -> Extent {
+    Arc::new(move |call, row| {
+        read_range(ty, call.bytes(0, row)).map_or(empty, |Span { lower, upper }| {
+            [lower.value.map_or(i64::MIN, Element::to_code), upper.value.map_or(i64::MAX, Element::to_code)]
+        })
+    })
 }
 
 /// `n` is the argument that is a range.

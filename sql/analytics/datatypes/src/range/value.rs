@@ -34,6 +34,16 @@ impl Element<'_> {
             _ => Ordering::Equal,
         }
     }
+
+    /// An integer that does not decrease as the value grows.
+    pub(super) fn to_code(self) -> i64 {
+        match self {
+            Element::Integer(value) => value,
+            Element::Numeric(value) => {
+                i64::from_be_bytes(std::array::from_fn(|n| bytes::key(value).get(n).copied().unwrap_or(0))) ^ i64::MIN
+            }
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -16,6 +16,7 @@ use datafusion::physical_expr_common::physical_expr::is_volatile;
 use datafusion::physical_plan::joins::utils::JoinFilter;
 use sightline_passes::lower::short_circuit::remove_guards;
 
+use super::overlap::imply_inequalities;
 use crate::keys::column::{Column, Form, Values, with_integers};
 use crate::{Expression, build_batch, evaluate_in_pieces, to_selection};
 
@@ -43,8 +44,10 @@ pub(super) fn find_bounds(filter: &JoinFilter) -> Result<Vec<Bound>> {
         return Ok(Vec::new());
     }
     let condition = remove_guards(filter.expression())?;
-    let mut bounds: Vec<Bound> =
-        split_conjunction(&condition).into_iter().filter_map(|c| read_bound(c, filter)).collect();
+    let conjuncts = split_conjunction(&condition).into_iter();
+    let conjuncts =
+        conjuncts.flat_map(|c| imply_inequalities(c, filter.schema()).map_or_else(|| vec![c.clone()], Vec::from));
+    let mut bounds: Vec<Bound> = conjuncts.filter_map(|c| read_bound(&c, filter)).collect();
     if let Some((first, others)) = bounds.split_first_mut() {
         others.sort_by_key(|other| {
             let shares_operand = other.build.value.eq(&first.build.value) || other.probe.value.eq(&first.probe.value);

@@ -34,6 +34,7 @@ mod bounds;
 mod build;
 mod index;
 mod membership;
+mod overlap;
 mod probe;
 mod ranges;
 

@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use datafusion::common::{Column, HashSet, JoinConstraint, JoinType, NullEquality, Result};
 use datafusion::logical_expr::utils::conjunction;
-use datafusion::logical_expr::{BinaryExpr, Expr, Filter, Join, LogicalPlan, Projection};
+use datafusion::logical_expr::{BinaryExpr, Expr, Filter, Join, LogicalPlan, Operator, Projection};
+use sightline_passes::fallible::is_partial;
+use sightline_passes::walk::Walk;
 
 use super::graph::{Class, Condition, Graph, Set, is_subset};
 use super::search::Tree;
@@ -59,7 +61,11 @@ impl<'g> PlanBuilder<'g> {
                     None => stages.entry(condition.fallible_at).or_default().push(condition.expr.clone()),
                 }
             }
-            let filter = stages.pop_first().and_then(|(_, first)| conjunction(first));
+            let mut filter = stages.pop_first().map_or_else(Vec::new, |(_, first)| first);
+            if let Some(next) = stages.first_entry().filter(|next| next.get().iter().all(|c| is_bound(c, &left_plan))) {
+                filter.extend(next.remove());
+            }
+            let filter = conjunction(filter);
             let (right, nulls) = (self.build_input(right)?, NullEquality::NullEqualsNothing);
             Join::try_new(left_plan, right, on, filter, JoinType::Inner, JoinConstraint::On, nulls, false)?
         };
@@ -106,6 +112,19 @@ impl<'g> PlanBuilder<'g> {
         }
         keys
     }
+}
+
+/// Whether a condition compares a value of one input with a value of the other, as in `b.at < a.at + interval '1 hour'`. A join
+/// can search by it, and its filter guards it from the conditions before it.
+fn is_bound(condition: &Expr, left: &LogicalPlan) -> bool {
+    let Expr::BinaryExpr(BinaryExpr { left: first, op, right: second }) = condition else { return false };
+    let find_side = |value: &Expr| {
+        let mut sides = value.column_refs().into_iter().map(|column| left.schema().has_column(column));
+        sides.next().filter(|first| sides.all(|side| side == *first))
+    };
+    matches!(op, Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq)
+        && find_side(first).zip(find_side(second)).is_some_and(|(first, second)| first != second)
+        && !condition.exists(|part| Ok(is_partial(part))).unwrap_or(true)
 }
 
 /// Conditions are applied by joins, never to a single relation.

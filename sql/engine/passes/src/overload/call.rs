@@ -3,7 +3,9 @@
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, BinaryBuilder, ListBuilder, StringViewBuilder, new_null_array};
+use arrow::array::{
+    Array, ArrayRef, AsArray, BinaryBuilder, Int64Array, ListBuilder, StringViewBuilder, new_null_array,
+};
 use arrow::buffer::NullBuffer;
 use arrow::datatypes::{ArrowPrimitiveType, DataType, FieldRef};
 use datafusion::common::Result as PlanResult;
@@ -19,7 +21,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
-use super::{Body, Implementation, Overload, list_named};
+use super::{Body, Extent, Implementation, Overload, list_named};
 
 /// The arguments of a call, in their declared types. A constant has one value, whatever the number of rows.
 pub struct Call<'a> {
@@ -173,6 +175,7 @@ fn check_size(bytes: usize) -> Result<()> {
 }
 
 /// An overload as a function of DataFusion, bound to a session's settings.
+#[derive(Clone)]
 pub(super) struct Bound {
     /// Tells it from all others with these settings.
     name: String,
@@ -182,6 +185,7 @@ pub(super) struct Bound {
     format: Format,
     style: Style,
     signature: Signature,
+    extents: Option<[Extent; 2]>,
 }
 
 impl Bound {
@@ -200,18 +204,38 @@ impl Bound {
                 0 => Signature::nullary(volatility),
                 count => Signature::any(count, volatility),
             },
+            extents: overload.extents.clone(),
         })
     }
 
     /// The same operator with an array on its right side, computed by what `wrap` makes of its body.
     pub(super) fn quantify(mut self, quantifier: &str, array: &SqlType, wrap: impl FnOnce(Body) -> Body) -> Bound {
         self.arguments[1] = array.arrow();
-        Bound { name: format!("{} {quantifier}", self.name), body: wrap(self.body), ..self }
+        Bound { name: format!("{} {quantifier}", self.name), body: wrap(self.body), extents: None, ..self }
     }
 
     pub(super) fn call(self, arguments: Vec<Expr>) -> Expr {
         ScalarUDF::from(self).call(arguments)
     }
+}
+
+/// For an operator [with extents](Overload::with_extents): the functions for the least and the greatest code of each operand.
+pub fn find_extent_limits(function: &ScalarUDF) -> Option<[[Arc<ScalarUDF>; 2]; 2]> {
+    let operator = function.inner().downcast_ref::<Bound>()?;
+    let extents = operator.extents.as_ref()?;
+    let build = |operand: usize, end: usize| {
+        let extent = extents[operand].clone();
+        Arc::new(ScalarUDF::from(Bound {
+            name: format!("limit {end} of operand {operand} of {}", operator.name),
+            arguments: vec![operator.arguments[operand].clone()],
+            result: SqlType::BigInt,
+            body: Arc::new(move |call| call.map::<Int64Array, _>(|row| Ok(Some(extent(call, row)[end])))),
+            signature: Signature::any(1, Volatility::Immutable),
+            extents: None,
+            ..operator.clone()
+        }))
+    };
+    Some([0, 1].map(|operand| [0, 1].map(|end| build(operand, end))))
 }
 
 impl std::fmt::Debug for Bound {

@@ -20,12 +20,16 @@ use datafusion::logical_expr::AggregateUDF;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
-pub use self::call::{Call, find_placeholder};
+pub use self::call::{Call, find_extent_limits, find_placeholder};
 pub use self::cast::can_assign;
 pub use self::quantified::rewrite_quantified;
 
 /// Computes a function for one batch.
 type Body = Arc<dyn Fn(&Call) -> Result<ArrayRef> + Send + Sync>;
+
+/// The least and the greatest code of a row of a call's only argument. Codes have the order of the values, but several values
+/// may share one.
+pub type Extent = Arc<dyn Fn(&Call, usize) -> [i64; 2] + Send + Sync>;
 
 /// Where a cast applies, as in `pg_cast.castcontext`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,6 +60,7 @@ pub struct Overload {
     implementation: Implementation,
     is_stable: bool,
     description: &'static str,
+    extents: Option<[Extent; 2]>,
 }
 
 /// The operator behind `value[key]`.
@@ -106,7 +111,7 @@ impl Overload {
     }
 
     fn new(kind: Kind, name: &'static str, arguments: Vec<SqlType>, implementation: Implementation) -> Overload {
-        Overload { kind, name, arguments, implementation, is_stable: false, description: "" }
+        Overload { kind, name, arguments, implementation, is_stable: false, description: "", extents: None }
     }
 
     /// Lists it in `docs/functions.md`, with one sentence.
@@ -117,6 +122,11 @@ impl Overload {
     /// Declares that the result depends on [`Call::style`].
     pub fn stable(self) -> Overload {
         Overload { is_stable: true, ..self }
+    }
+
+    /// Declares that the operator is true only where these extents of its operands intersect, so that a join can search by them.
+    pub fn with_extents(self, extents: [Extent; 2]) -> Overload {
+        Overload { extents: Some(extents), ..self }
     }
 
     pub fn name(&self) -> &'static str {

@@ -101,7 +101,8 @@ fn guard_join(mut join: Join, props: &ExecutionProps) -> Result<Transformed<Logi
 }
 
 /// The parts of a nested loop's condition that may be computed once for each row of one side, instead of for each pair.
-/// That excludes a division, a conversion of text, and what shares a column with a condition on that side alone.
+/// That excludes a division, a conversion of text, and what shares a column with a condition on that side alone or with an
+/// earlier comparison.
 fn list_early_values<'a>(condition: &'a Expr, join: &Join, schema: &DFSchema) -> Result<Vec<&'a Expr>> {
     let mut values = Vec::new();
     condition.apply(|part| {
@@ -114,8 +115,9 @@ fn list_early_values<'a>(condition: &'a Expr, join: &Join, schema: &DFSchema) ->
         Ok(TreeNodeRecursion::Jump)
     })?;
     let is_test = |value: &&Expr| value.get_type(schema).is_ok_and(|ty| ty == DataType::Boolean);
-    let tested = values.iter().copied().filter(is_test).flat_map(Expr::column_refs).collect::<Vec<_>>();
-    values.retain(|value| {
+    let mut tested = values.iter().copied().filter(is_test).flat_map(Expr::column_refs).collect::<Vec<_>>();
+    values.retain(|&value| {
+        tested.extend(value.try_as_col());
         let is_guarded = value.column_refs().iter().any(|column| tested.contains(column));
         !may_fail(value, schema)
             || !is_guarded && !value.is_volatile() && !value.exists(|part| Ok(is_partial(part))).unwrap_or(true)
