@@ -5,6 +5,7 @@ mod backtrack;
 mod bytes;
 mod case;
 mod chr;
+mod class_run;
 pub mod collation;
 mod concat;
 mod convert;

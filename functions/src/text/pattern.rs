@@ -11,6 +11,7 @@ use regex::{Regex, RegexBuilder};
 use sightline_types::function_error::FunctionError;
 
 use super::backtrack::{Fault, Program};
+use super::class_run::ClassRun;
 
 /// Compiled expressions kept at a time: each may take megabytes.
 const KEPT_MAX: usize = 32;
@@ -80,6 +81,7 @@ impl Patterns {
 #[derive(Clone, Debug)]
 pub(crate) enum Pattern {
     Plain(Regex),
+    Class(Box<ClassRun>),
     /// One that refers back or looks around.
     Backtracking(Box<Program>),
 }
@@ -123,6 +125,7 @@ impl Pattern {
     pub(crate) fn is_match(&self, text: &str) -> Result<bool, FunctionError> {
         match self {
             Pattern::Plain(regex) => Ok(regex.is_match(text)),
+            Pattern::Class(class) => Ok(class.regex.is_match(text)),
             Pattern::Backtracking(program) => Ok(program.find(text, 0).map_err(fault)?.is_some()),
         }
     }
@@ -143,6 +146,7 @@ impl Pattern {
             Pattern::Plain(regex) => {
                 regex.find_at(text, from).map(|found| Found { range: found.range(), groups: Vec::new() })
             }
+            Pattern::Class(class) => class.find(text, from).map(|range| Found { range, groups: Vec::new() }),
             Pattern::Backtracking(program) => {
                 program.find(text, from).map_err(fault)?.map(|groups| Found::from_groups(groups.into_iter()))
             }
@@ -230,6 +234,7 @@ pub(crate) fn compile(pattern: &str, flags: &str) -> Result<Pattern, FunctionErr
         .multi_line(options.anchors)
         .dot_matches_new_line(!options.dots);
     match builder.build() {
+        Ok(regex) if let Some(class) = ClassRun::recognize(&regex) => Ok(Pattern::Class(Box::new(class))),
         Ok(regex) => Ok(Pattern::Plain(regex)),
         Err(e) if needs_backtracking(&e) => {
             Ok(Pattern::Backtracking(Box::new(Program::new(rest, &options).map_err(fault)?)))

@@ -361,7 +361,7 @@ impl Short {
                 let plain = Front::new(front, group);
                 Some(Short { found: regex.capture_locations(), regex, group, plain })
             }
-            Pattern::Backtracking(_) => None,
+            Pattern::Class(_) | Pattern::Backtracking(_) => None,
         }
     }
 
