@@ -32,15 +32,21 @@ pub(super) fn push_2(out: &mut Vec<u8>, n: u32) {
 }
 
 /// The decimal digits of `n`, at least `width` of them.
+#[inline]
 pub(super) fn push_padded(out: &mut Vec<u8>, mut n: u64, width: usize) {
-    let mut digits = [b'0'; 20];
-    let mut at = 20;
-    while n > 0 {
-        at -= 1;
-        digits[at] = b'0' + (n % 10) as u8;
-        n /= 10;
+    let (start, count) = (out.len(), n.checked_ilog10().map_or(0, |log| log as usize + 1));
+    // Growing by a fixed length needs no call.
+    out.extend_from_slice(&[b'0'; 20]);
+    out.truncate(start + count.max(width));
+    let mut pairs = out[start..].rchunks_exact_mut(2);
+    for pair in &mut pairs {
+        let last = (n % 100) as u8;
+        pair.copy_from_slice(&[b'0' + last / 10, b'0' + last % 10]);
+        n /= 100;
     }
-    out.extend_from_slice(&digits[at.min(20 - width)..]);
+    if let [first] = pairs.into_remainder() {
+        *first += n as u8;
+    }
 }
 
 /// Writes `.5` for 500000: the fraction of a second without trailing zeros.

@@ -20,6 +20,8 @@ pub struct CopyEncoder {
     force_quote: Vec<bool>,
     /// Columns whose binary form has to be put into the encoding.
     texts: Vec<bool>,
+    /// The bytes that need quotes or an escape.
+    special: [bool; 256],
     scratch: Vec<u8>,
 }
 
@@ -34,7 +36,13 @@ impl CopyEncoder {
             CopyFormat::Binary => binary_texts(columns.iter().map(|c| &c.ty), options.encoding)?,
             CopyFormat::Text | CopyFormat::Csv | CopyFormat::Raw => Vec::new(),
         };
-        Ok(CopyEncoder { options: options.clone(), columns, style, force_quote, texts, scratch: Vec::new() })
+        let is_special = |byte: u8| match options.format {
+            _ if byte == options.delimiter => true,
+            CopyFormat::Csv => byte == options.quote || matches!(byte, b'\n' | b'\r'),
+            CopyFormat::Text | CopyFormat::Binary | CopyFormat::Raw => matches!(byte, b'\\' | 8..=13),
+        };
+        let special = std::array::from_fn(|byte| is_special(byte as u8));
+        Ok(CopyEncoder { options: options.clone(), columns, style, force_quote, texts, special, scratch: Vec::new() })
     }
 
     /// Appends what comes before the rows: the names if asked for, or the signature of the binary format.
@@ -49,7 +57,10 @@ impl CopyEncoder {
         } else if self.options.header != Header::No {
             for (i, column) in self.columns.iter().enumerate() {
                 self.separate(i, out);
-                self.write_field(column.name.as_bytes(), false, out);
+                match self.is_plain(column.name.as_bytes(), false) {
+                    true => out.extend_from_slice(column.name.as_bytes()),
+                    false => self.write_special(column.name.as_bytes(), out),
+                }
             }
             out.push(b'\n');
             in_encoding(self.options.encoding, at, out)?;
@@ -94,9 +105,15 @@ impl CopyEncoder {
                 out.extend_from_slice(self.options.null.as_bytes());
                 continue;
             }
-            text.clear();
-            cell.write_text(row, &self.style, &mut text);
-            self.write_field(&text, self.force_quote[i], out);
+            // Most fields stay as they are written.
+            let start = out.len();
+            cell.write_text(row, &self.style, out);
+            if !self.is_plain(&out[start..], self.force_quote[i]) {
+                text.clear();
+                text.extend_from_slice(&out[start..]);
+                out.truncate(start);
+                self.write_special(&text, out);
+            }
         }
         self.scratch = text;
         out.push(b'\n');
@@ -133,9 +150,17 @@ impl CopyEncoder {
         }
     }
 
-    fn write_field(&self, text: &[u8], quoted: bool, out: &mut Vec<u8>) {
+    /// Whether a field needs neither quotes nor escapes.
+    #[inline]
+    fn is_plain(&self, text: &[u8], quoted: bool) -> bool {
+        let is_ambiguous = || text == self.options.null.as_bytes() || (text == b"\\." && self.columns.len() == 1);
+        let needs_quotes = self.options.format == CopyFormat::Csv && (quoted || is_ambiguous());
+        !needs_quotes && !text.iter().any(|byte| self.special[usize::from(*byte)])
+    }
+
+    fn write_special(&self, text: &[u8], out: &mut Vec<u8>) {
         match self.options.format {
-            CopyFormat::Csv => self.write_csv(text, quoted, out),
+            CopyFormat::Csv => self.write_quoted(text, out),
             CopyFormat::Text | CopyFormat::Binary | CopyFormat::Raw => self.write_escaped(text, out),
         }
     }
@@ -160,13 +185,8 @@ impl CopyEncoder {
         }
     }
 
-    fn write_csv(&self, text: &[u8], quoted: bool, out: &mut Vec<u8>) {
-        let CopyOptions { delimiter, quote, escape, .. } = self.options;
-        let special = |b: &u8| *b == delimiter || *b == quote || matches!(b, b'\n' | b'\r');
-        let is_end_mark = text == b"\\." && self.columns.len() == 1;
-        if !quoted && text != self.options.null.as_bytes() && !is_end_mark && !text.iter().any(special) {
-            return out.extend_from_slice(text);
-        }
+    fn write_quoted(&self, text: &[u8], out: &mut Vec<u8>) {
+        let CopyOptions { quote, escape, .. } = self.options;
         out.push(quote);
         for b in text {
             if *b == quote || *b == escape {
