@@ -1,9 +1,10 @@
 //! Sums, products and quotients, with the scales that PostgreSQL gives them
 //! (<https://www.postgresql.org/docs/15/functions-math.html>).
 
-use crate::integer::{Int, small_power};
+use crate::integer::Int;
+use crate::short::Short;
 use crate::value::{Decimal, Numeric};
-use crate::{DISPLAY_SCALE_MAX, NumericError, Result, SCALE_MAX, SIGNIFICANT_MIN};
+use crate::{DISPLAY_SCALE_MAX, NumericError, Result, SIGNIFICANT_MIN};
 use Numeric::{Finite, Infinity, NaN, NegativeInfinity};
 
 impl Decimal {
@@ -38,63 +39,23 @@ impl Decimal {
     }
 }
 
-/// [`Decimal::first_group`] of a positive number in 64 bits.
-#[inline]
-fn find_first_group(int: u64, scale: i32) -> Option<(i32, u64)> {
-    let count = int.checked_ilog10()? as i32 + 1;
-    let exponent = count - 1 - scale;
-    let excess = count - (exponent.rem_euclid(4) + 1);
-    let power = small_power(excess.unsigned_abs())? as u64;
-    Some((exponent.div_euclid(4), if excess > 0 { int / power } else { int * power }))
-}
-
-/// The quotient of two numbers in 64 bits, with one division. `None` for zeros, and if it needs more than 128 bits.
-#[inline]
-fn divide_short(a: &Decimal, b: &Decimal) -> Option<Decimal> {
-    let (x, y) = (i64::try_from(a.small()?).ok()?, i64::try_from(b.small()?).ok()?);
-    let (dividend, divisor) = (x.unsigned_abs(), y.unsigned_abs());
-    let scale = choose_scale(a, b, find_first_group(dividend, a.scale())?, find_first_group(divisor, b.scale())?);
-    let power = small_power(u32::try_from(scale + b.scale() - a.scale()).ok()?)?;
-    let dividend = u128::from(dividend).checked_mul(power.unsigned_abs())?.checked_add(u128::from(divisor / 2))?;
-    let quotient = i128::try_from(dividend / u128::from(divisor)).ok()?;
-    Some(Decimal::of(Int::Small(if (x < 0) == (y < 0) { quotient } else { -quotient }), scale))
-}
-
-/// The sum, if it fits 128 bits.
-#[inline]
-fn add_short(a: &Decimal, b: &Decimal) -> Option<Decimal> {
-    let (coarse, fine) = if a.scale <= b.scale { (a, b) } else { (b, a) };
-    let aligned = match fine.scale - coarse.scale {
-        0 => coarse.small()?,
-        digits => coarse.small()?.checked_mul(small_power(digits.into())?)?,
-    };
-    Some(Decimal::new(aligned.checked_add(fine.small()?)?, fine.scale)).filter(|sum| sum.scale() <= SCALE_MAX)
-}
-
-#[inline]
-fn subtract_short(a: &Decimal, b: &Decimal) -> Option<Decimal> {
-    add_short(a, &Decimal::new(b.small()?.checked_neg()?, b.scale))
-}
-
-/// The product, if it fits 128 bits.
-#[inline]
-fn multiply_short(a: &Decimal, b: &Decimal) -> Option<Decimal> {
-    let scale = Some(a.scale() + b.scale()).filter(|scale| *scale <= SCALE_MAX)?;
-    Some(Decimal::new(a.small()?.checked_mul(b.small()?)?, scale as u16))
-}
-
 /// The scale of a quotient: at least 16 significant digits, and no fewer than either operand shows.
 pub(crate) fn quotient_scale(a: &Decimal, b: &Decimal) -> i32 {
-    choose_scale(a, b, a.first_group(), b.first_group())
+    choose_scale(a.scale().max(b.scale()), a.first_group(), b.first_group())
 }
 
 #[inline]
-fn choose_scale<T: Ord>(a: &Decimal, b: &Decimal, (weight_a, first_a): (i32, T), (weight_b, first_b): (i32, T)) -> i32 {
+pub(crate) fn choose_scale<T: Ord>(least: i32, (weight_a, first_a): (i32, T), (weight_b, first_b): (i32, T)) -> i32 {
     let weight = weight_a - weight_b - i32::from(first_a <= first_b);
-    (SIGNIFICANT_MIN - weight * 4).max(a.scale()).max(b.scale()).clamp(0, DISPLAY_SCALE_MAX)
+    (SIGNIFICANT_MIN - weight * 4).max(least).clamp(0, DISPLAY_SCALE_MAX)
 }
 
 impl Numeric {
+    #[inline]
+    fn combine_short(&self, other: &Numeric, operate: impl Fn(Short, Short) -> Option<Short>) -> Option<Short> {
+        operate(self.to_short()?, other.to_short()?)
+    }
+
     /// `-x`.
     pub fn negate(&self) -> Numeric {
         match self {
@@ -117,7 +78,7 @@ impl Numeric {
     #[inline]
     pub fn add(&self, other: &Numeric) -> Result<Numeric> {
         match (self, other) {
-            (Finite(a), Finite(b)) if let Some(sum) = add_short(a, b) => Ok(Finite(sum)),
+            _ if let Some(sum) = self.combine_short(other, Short::checked_add) => Ok(sum.into()),
             (Finite(a), Finite(b)) => {
                 let (a, b, scale) = a.aligned(b);
                 Numeric::finite(a.plus(&b), scale)
@@ -133,15 +94,18 @@ impl Numeric {
     /// 22003.
     #[inline]
     pub fn accumulate(&mut self, other: &Numeric) -> Result<()> {
-        if let (Finite(Decimal { int: Int::Small(sum), scale }), Finite(b)) = (&mut *self, other)
-            && *scale == b.scale
-            && let Some(total) = b.small().and_then(|int| sum.checked_add(int))
-        {
-            *sum = total;
-        } else {
+        if !other.to_short().is_some_and(|other| self.accumulate_short(other)) {
             *self = self.add(other)?;
         }
         Ok(())
+    }
+
+    /// As [`accumulate`](Numeric::accumulate), unless the sum needs more than 128 bits. Returns whether it was done.
+    #[inline]
+    pub fn accumulate_short(&mut self, other: Short) -> bool {
+        let Finite(Decimal { int: Int::Small(int), scale }) = self else { return false };
+        let sum = Short { int: *int, scale: *scale }.checked_add(other);
+        sum.map(|sum| (*int, *scale) = (sum.int, sum.scale)).is_some()
     }
 
     /// `a - b`.
@@ -151,7 +115,7 @@ impl Numeric {
     #[inline]
     pub fn subtract(&self, other: &Numeric) -> Result<Numeric> {
         match (self, other) {
-            (Finite(a), Finite(b)) if let Some(difference) = subtract_short(a, b) => Ok(Finite(difference)),
+            _ if let Some(difference) = self.combine_short(other, Short::checked_sub) => Ok(difference.into()),
             (Finite(a), Finite(b)) => {
                 let (a, b, scale) = a.aligned(b);
                 Numeric::finite(a.minus(&b), scale)
@@ -167,7 +131,7 @@ impl Numeric {
     #[inline]
     pub fn multiply(&self, other: &Numeric) -> Result<Numeric> {
         match (self, other) {
-            (Finite(a), Finite(b)) if let Some(product) = multiply_short(a, b) => Ok(Finite(product)),
+            _ if let Some(product) = self.combine_short(other, Short::checked_mul) => Ok(product.into()),
             (Finite(a), Finite(b)) => Numeric::finite(a.int.times(&b.int), a.scale() + b.scale()),
             (NaN, _) | (_, NaN) => Ok(NaN),
             _ => Ok(match self.signum() * other.signum() {
@@ -184,7 +148,7 @@ impl Numeric {
     #[inline]
     pub fn divide(&self, other: &Numeric) -> Result<Numeric> {
         match (self, other) {
-            (Finite(a), Finite(b)) if let Some(quotient) = divide_short(a, b) => Ok(Finite(quotient)),
+            _ if let Some(quotient) = self.combine_short(other, Short::checked_div) => Ok(quotient.into()),
             (NaN, _) | (_, NaN) => Ok(NaN),
             (_, Finite(b)) if b.is_zero() => Err(NumericError::division_by_zero()),
             (Finite(a), Finite(b)) => a.divided(b, quotient_scale(a, b)).checked().map(Finite),

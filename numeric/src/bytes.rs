@@ -8,6 +8,7 @@
 use num_bigint::{BigInt, BigUint, Sign};
 
 use crate::integer::{Int, small_power};
+use crate::short::Short;
 use crate::value::{Decimal, Numeric};
 
 const NEGATIVE_INFINITY: u8 = 0x00;
@@ -23,6 +24,8 @@ const NAN: u8 = 0xfe;
 /// Exponents up to this are part of the first byte.
 const EXPONENT_NEAR: i32 = 50;
 const EXPONENT_BIAS: i32 = 1 << 23;
+/// Ten times a smaller number fits 64 bits.
+const SHORT_LIMIT: u64 = 10_u64.pow(18);
 /// Bytes of the display scale at the end.
 pub const SCALE_BYTES: usize = 2;
 
@@ -46,7 +49,40 @@ pub fn encode(value: &Numeric, out: &mut Vec<u8>) {
 }
 
 /// Appends the bytes of `int / 10^scale`.
+#[inline]
 pub fn encode_small(int: i128, scale: u16, out: &mut Vec<u8>) {
+    match u64::try_from(int.unsigned_abs()) {
+        // The point must fall between two pairs.
+        Ok(magnitude @ 1..SHORT_LIMIT) if i32::from(scale) <= 2 * EXPONENT_NEAR => {
+            encode_short(int < 0, magnitude * if scale % 2 == 1 { 10 } else { 1 }, scale, out);
+        }
+        _ => encode_wide(int, scale, out),
+    }
+}
+
+/// For a number whose exponent is near.
+#[inline]
+fn encode_short(negative: bool, mut pairs: u64, scale: u16, out: &mut Vec<u8>) {
+    let mut count = pairs.ilog10() as usize / 2 + 1;
+    let exponent = (count as u8).wrapping_sub(scale.div_ceil(2) as u8);
+    while pairs.is_multiple_of(100) {
+        pairs /= 100;
+        count -= 1;
+    }
+    let (start, flip) = (out.len(), if negative { 0xff } else { 0 });
+    // Growing by a fixed length needs no call.
+    out.extend_from_slice(&[flip; 16]);
+    out.truncate(start + count + 2 + SCALE_BYTES);
+    let encoded = &mut out[start..];
+    encoded[0] = if negative { NEGATIVE_MIDDLE.wrapping_sub(exponent) } else { POSITIVE_MIDDLE.wrapping_add(exponent) };
+    for byte in encoded[1..=count].iter_mut().rev() {
+        *byte ^= (pairs % 100) as u8 + 1;
+        pairs /= 100;
+    }
+    encoded[count + 2..].copy_from_slice(&scale.to_be_bytes());
+}
+
+fn encode_wide(int: i128, scale: u16, out: &mut Vec<u8>) {
     if int == 0 {
         out.push(ZERO);
         out.extend_from_slice(&scale.to_be_bytes());
@@ -122,6 +158,26 @@ fn encode_pairs(negative: bool, exponent: i32, pairs: &[u8], scale: u16, out: &m
     out.extend_from_slice(&scale.to_be_bytes());
 }
 
+/// As [`decode`], for a number with at most nine pairs and a near exponent.
+#[inline]
+pub fn decode_short(bytes: &[u8]) -> Option<Short> {
+    let [head, ref body @ .., high, low] = *bytes else { return None };
+    let scale = u16::from_be_bytes([high, low]);
+    let (flip, exponent) = match head {
+        ZERO => return Some(Short { int: 0, scale }),
+        ..ZERO => (0xff, i32::from(NEGATIVE_MIDDLE) - i32::from(head)),
+        _ => (0, i32::from(head) - i32::from(POSITIVE_MIDDLE)),
+    };
+    let (_, pairs) = body.split_last().filter(|(_, pairs)| pairs.len() <= 9 && exponent.abs() <= EXPONENT_NEAR)?;
+    let digits = pairs.iter().fold(0_u64, |digits, pair| digits * 100 + u64::from((pair ^ flip).saturating_sub(1)));
+    let magnitude = match i32::from(scale) - 2 * (pairs.len() as i32 - exponent) {
+        -1 => i128::from(digits / 10),
+        missing @ 0..=18 => i128::from(digits) * i128::from(small_power(missing.unsigned_abs())? as u64),
+        _ => return None,
+    };
+    Some(Short { int: if flip == 0 { magnitude } else { -magnitude }, scale })
+}
+
 /// Reads the bytes of a value; bytes that [`encode`] did not make are NaN.
 #[inline]
 pub fn decode(bytes: &[u8]) -> Numeric {
@@ -176,5 +232,33 @@ fn decode_int(negative: bool, exponent: i32, pairs: &[u8], scale: u16) -> Int {
     match u32::try_from(missing) {
         Ok(up) => v.raised(up),
         Err(_) => v.lowered(missing.unsigned_abs()).0,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn short_numbers_have_the_bytes_of_wide_ones() {
+        let digits = [0, 1, 7, 10, 99, 101, 123_456_789, 999_999_999_999_999_999];
+        let ints = digits.into_iter().flat_map(|digits: i128| (0..20).map(move |zeros| digits * 10_i128.pow(zeros)));
+        let mut decoded = 0;
+        for int in ints.flat_map(|int| [int, -int]) {
+            for scale in (0..8).chain(97..124) {
+                let (mut short, mut wide) = (vec![9], vec![9]);
+                encode_small(int, scale, &mut short);
+                encode_wide(int, scale, &mut wide);
+                assert_eq!(short, wide, "{int} {scale}");
+                if let Some(value) = decode_short(&wide[1..]) {
+                    assert_eq!(value, Short { int, scale });
+                    decoded += 1;
+                }
+            }
+        }
+        assert!(decoded > 5000, "{decoded}");
+        for special in [NEGATIVE_INFINITY, INFINITY, NAN] {
+            assert_eq!(decode_short(&[special, 0, 0]), None);
+        }
     }
 }

@@ -78,13 +78,6 @@ impl Int {
         }
     }
 
-    pub(crate) fn magnitude(&self) -> BigUint {
-        match self {
-            Int::Small(v) => BigUint::from(v.unsigned_abs()),
-            Int::Big(v) => v.magnitude().clone(),
-        }
-    }
-
     fn both(&self, other: &Int, small: fn(i128, i128) -> Option<i128>, big: fn(BigInt, BigInt) -> BigInt) -> Int {
         if let (Int::Small(a), Int::Small(b)) = (self, other)
             && let Some(v) = small(*a, *b)

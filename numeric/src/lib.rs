@@ -12,12 +12,15 @@ mod error;
 mod integer;
 mod root;
 mod round;
+mod short;
+mod short_logarithm;
 mod text;
 mod transcendental;
 mod value;
 pub mod wire;
 
 pub use error::NumericError;
+pub use short::Short;
 pub use value::{Decimal, Numeric};
 
 /// What this crate answers.

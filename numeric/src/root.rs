@@ -31,6 +31,9 @@ impl Numeric {
 pub(crate) fn root(d: &Decimal, scale: i32) -> Decimal {
     let shift = 2 * (scale + GUARD) - d.scale();
     let square = if shift >= 0 { d.int.raised(shift.unsigned_abs()) } else { d.int.lowered(shift.unsigned_abs()).0 };
-    let root = Int::of(BigInt::from(square.magnitude().sqrt()));
+    let root = match square {
+        Int::Small(square) => Int::Small(square.unsigned_abs().isqrt().cast_signed()),
+        Int::Big(square) => Int::of(BigInt::from(square.magnitude().sqrt())),
+    };
     Decimal::of(root, 0).rescaled_from(scale + GUARD, scale)
 }

@@ -3,6 +3,7 @@
 use num_bigint::{BigInt, Sign};
 
 use crate::integer::{Int, power_of_ten};
+use crate::short_logarithm::{Base, compute_short_logarithm};
 use crate::value::{Decimal, Numeric};
 use crate::{DISPLAY_SCALE_MAX, NumericError, RESULT_SCALE_MAX, Result, SIGNIFICANT_MIN, WHOLE_DIGITS_MAX};
 use Numeric::{Finite, Infinity, NaN, NegativeInfinity};
@@ -33,9 +34,7 @@ fn rough(d: &Decimal) -> f64 {
 /// The power of ten of the logarithm's first digit, as PostgreSQL guesses it to choose a scale.
 fn logarithm_weight(d: &Decimal) -> i32 {
     let value = rough(d);
-    let near = |v: f64| Numeric::of_f64(v);
-    let own = Finite(d.clone());
-    if own.compare(&near(0.9)).is_ge() && own.compare(&near(1.1)).is_le() {
+    if d.compared(&Decimal::new(9, 1)).is_ge() && d.compared(&Decimal::new(11, 1)).is_le() {
         let one = Decimal::new(1, 0);
         let (a, b, scale) = d.aligned(&one);
         let rest = Decimal::of(a.minus(&b), scale);
@@ -96,6 +95,10 @@ fn exponential(d: &Decimal, scale: i32) -> Result<Decimal> {
 
 /// ln(x) to `scale` digits, of a positive number.
 fn logarithm(d: &Decimal, scale: i32) -> Decimal {
+    compute_short_logarithm(d, Base::E, scale).unwrap_or_else(|| compute_long_logarithm(d, scale))
+}
+
+pub(crate) fn compute_long_logarithm(d: &Decimal, scale: i32) -> Decimal {
     let digits = scale.max(0) + GUARD + 10;
     let exponent = d.exponent();
     // x = m * 10^exponent, m between 1 and 10.
@@ -195,6 +198,11 @@ impl Numeric {
         let (weight_b, weight_x) = (logarithm_weight(b), logarithm_weight(x));
         let weight = weight_x - weight_b;
         let scale = scale_for(weight, b.scale().max(x.scale()));
+        if b.compared(&Decimal::new(10, 0)).is_eq()
+            && let Some(common) = compute_short_logarithm(x, Base::Ten, scale)
+        {
+            return Ok(Finite(common));
+        }
         let inner = |own: i32| (scale + weight.max(0) - own + GUARD).max(0);
         let (ln_b, ln_x) = (logarithm(b, inner(weight_b) + GUARD), logarithm(x, inner(weight_x) + GUARD));
         if ln_b.is_zero() {
@@ -290,6 +298,12 @@ fn whole_power(a: &Decimal, n: i32, scale: i32) -> Result<Decimal> {
     }
     if a.is_zero() {
         return if n < 0 { Err(NumericError::division_by_zero()) } else { Ok(Decimal::of(Int::ZERO, scale)) };
+    }
+    if let Some((int, n)) = a.small().zip(u32::try_from(n).ok())
+        && let Some(exact) = int.checked_pow(n)
+        && let Some(from) = a.scale().checked_mul(n.cast_signed())
+    {
+        return Ok(Decimal::new(exact, 0).rescaled_from(from, scale));
     }
     let (head, shift) = leading(a);
     let weight = f64::from(n) * (head.abs().log10() + f64::from(shift));

@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 
 use crate::integer::Int;
+use crate::short::Short;
 use crate::{NumericError, Result, SCALE_MAX, WHOLE_DIGITS_MAX};
 
 /// A numeric.
@@ -121,6 +122,13 @@ impl Numeric {
             return Decimal::of(int, 0).rescaled_from(scale, SCALE_MAX).checked().map(Numeric::Finite);
         }
         Decimal::of(int, scale).checked().map(Numeric::Finite)
+    }
+
+    /// None unless it is finite and fits 128 bits.
+    #[inline]
+    pub fn to_short(&self) -> Option<Short> {
+        let Numeric::Finite(Decimal { int: Int::Small(int), scale }) = self else { return None };
+        Some(Short { int: *int, scale: *scale })
     }
 
     pub fn is_nan(&self) -> bool {

@@ -7,10 +7,10 @@ use arrow::array::{Array, ArrayRef, Float64Array};
 use arrow::datatypes::{DataType, Float64Type, Int32Type};
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::ColumnarValue;
-use sightline_numeric::Numeric;
+use sightline_numeric::{Numeric, SCALE_MAX};
 
 use crate::error::refused;
-use crate::numeric::{Numbers, Rounding, drop_digits, encode_scaled, map, one};
+use crate::numeric::{Numbers, Rounding, drop_digits, encode_scaled, map, one, round_numerics};
 use crate::simd::map_values;
 use crate::udf::{Call, Form, Function, Type};
 
@@ -82,7 +82,7 @@ fn round_floats(call: &Call) -> Result<ArrayRef> {
     Ok(Arc::new(rounded.collect::<Float64Array>()))
 }
 
-/// Decimals to a constant number of places, at most as many as they have.
+/// Numerics to a constant number of places, and decimals to at most as many as they have.
 fn round_decimals(args: &[ColumnarValue], rounding: Rounding) -> Option<ArrayRef> {
     let (decimals, places) = match args {
         [ColumnarValue::Array(decimals)] => (decimals, 0),
@@ -91,7 +91,10 @@ fn round_decimals(args: &[ColumnarValue], rounding: Rounding) -> Option<ArrayRef
         }
         _ => return None,
     };
-    let DataType::Decimal128(_, scale) = decimals.data_type() else { return None };
+    let DataType::Decimal128(_, scale) = decimals.data_type() else {
+        let rounded = (i32::from(places) <= SCALE_MAX).then(|| round_numerics(decimals, places, rounding))??;
+        return Some(encode_scaled(&rounded, places));
+    };
     let digits = u32::try_from(*scale).ok()?.checked_sub(places.into())?;
     Some(encode_scaled(&drop_digits(decimals, digits, rounding)?, places))
 }

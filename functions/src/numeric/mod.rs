@@ -25,14 +25,14 @@ use arrow::datatypes::{
     DataType, Decimal128Type, Decimal256Type, Field, Int16Type, Int32Type, Int64Type, UInt32Type, i256,
 };
 use datafusion_common::{Result, internal_err};
-use sightline_numeric::{Decimal, Numeric, bytes};
+use sightline_numeric::{Decimal, Numeric, Short, bytes};
 
 pub use self::cast::{cast_array, from_numeric, to_decimal, to_numeric};
 pub(crate) use self::convert::left_open;
 pub use self::convert::{fits_one_decimal, is_ours, targets};
 pub use self::operator::{Operator, operate, operate_as, spread};
-pub(crate) use self::scaled::encode_scaled;
 pub use self::scaled::{Rounding, drop_digits};
+pub(crate) use self::scaled::{encode_scaled, round_numerics};
 pub use self::series::series;
 pub use self::short_cast::round_doubles;
 pub use self::sum::numeric_sum;
@@ -79,6 +79,19 @@ impl Numbers {
             DataType::Null => Numbers::Null,
             other => return internal_err!("{other} is no exact number"),
         })
+    }
+
+    /// As [`value`](Numbers::value), where that is quick.
+    #[inline(always)]
+    pub(crate) fn read_short(&self, row: usize) -> Option<Short> {
+        match self {
+            Numbers::Bytes(a) => unpacked::read_short(a.value(row)),
+            Numbers::Decimal128(a, scale) => Some(Short { int: a.value(row), scale: *scale }),
+            Numbers::Int16(a) => Some(Short { int: a.value(row).into(), scale: 0 }),
+            Numbers::Int32(a) => Some(Short { int: a.value(row).into(), scale: 0 }),
+            Numbers::Int64(a) => Some(Short { int: a.value(row).into(), scale: 0 }),
+            Numbers::Decimal256(..) | Numbers::UInt32(_) | Numbers::Null => None,
+        }
     }
 
     /// The value of a row that is not NULL.
@@ -138,6 +151,16 @@ impl NumericBuilder {
         self.nulls.append_non_null();
     }
 
+    #[inline(always)]
+    fn append_short(&mut self, packing: Packing, value: Short) {
+        match packing {
+            Packing::Stored => bytes::encode_small(value.int, value.scale, &mut self.bytes),
+            Packing::Unpacked => unpacked::write_short(value, &mut self.bytes),
+        }
+        self.offsets.push(self.bytes.len() as i64);
+        self.nulls.append_non_null();
+    }
+
     pub fn append_null(&mut self) {
         self.offsets.push(self.bytes.len() as i64);
         self.nulls.append_null();
@@ -159,13 +182,32 @@ pub(crate) fn map_as(
     rows: usize,
     f: impl Fn(usize) -> Result<Option<Numeric>>,
 ) -> Result<ArrayRef> {
+    map_short(packing, args, rows, |_| None, f)
+}
+
+/// As [`map_as`], where `f` gets only the rows that `short` declines.
+#[inline]
+pub(crate) fn map_short(
+    packing: Packing,
+    args: &[ArrayRef],
+    rows: usize,
+    short: impl Fn(usize) -> Option<Short>,
+    f: impl Fn(usize) -> Result<Option<Numeric>>,
+) -> Result<ArrayRef> {
     let mut builder = NumericBuilder::new(rows);
+    if packing == Packing::Unpacked {
+        builder.bytes.reserve_exact(rows * unpacked::UNPACKED_BYTES);
+    }
     let nulls = args.iter().fold(None, |nulls, arg| NullBuffer::union(nulls.as_ref(), arg.logical_nulls().as_ref()));
     for row in 0..rows {
-        let null = nulls.as_ref().is_some_and(|nulls| nulls.is_null(row));
-        match if null { None } else { f(row)? } {
-            Some(value) => builder.append_as(packing, &value),
-            None => builder.append_null(),
+        if nulls.as_ref().is_some_and(|nulls| nulls.is_null(row)) {
+            builder.append_null();
+        } else if let Some(value) = short(row) {
+            builder.append_short(packing, value);
+        } else if let Some(value) = f(row)? {
+            builder.append_as(packing, &value);
+        } else {
+            builder.append_null();
         }
     }
     Ok(builder.finish())

@@ -3,9 +3,9 @@
 use arrow::array::{Array, ArrayRef, AsArray};
 use arrow::datatypes::Int64Type;
 use datafusion_common::Result;
-use sightline_numeric::Numeric;
+use sightline_numeric::{Numeric, Short};
 
-use super::{Numbers, Packing, map, map_as};
+use super::{Numbers, Packing, map, map_as, map_short};
 use crate::error::refused;
 
 /// What is done with two numbers, or, for [`Negate`](Operator::Negate), with one.
@@ -50,12 +50,12 @@ pub fn operate(operator: Operator, args: &[ArrayRef]) -> Result<ArrayRef> {
 pub fn operate_as(packing: Packing, operator: Operator, args: &[ArrayRef]) -> Result<ArrayRef> {
     // Each operation is inlined into a loop of its own.
     match operator {
-        Operator::Add => combine(packing, args, Numeric::add),
-        Operator::Subtract => combine(packing, args, Numeric::subtract),
-        Operator::Multiply => combine(packing, args, Numeric::multiply),
-        Operator::Divide => combine(packing, args, Numeric::divide),
-        Operator::Modulo => combine(packing, args, Numeric::modulo),
-        Operator::Power => combine(packing, args, Numeric::power),
+        Operator::Add => combine(packing, args, Short::checked_add, Numeric::add),
+        Operator::Subtract => combine(packing, args, Short::checked_sub, Numeric::subtract),
+        Operator::Multiply => combine(packing, args, Short::checked_mul, Numeric::multiply),
+        Operator::Divide => combine(packing, args, Short::checked_div, Numeric::divide),
+        Operator::Modulo => combine(packing, args, |_, _| None, Numeric::modulo),
+        Operator::Power => combine(packing, args, |_, _| None, Numeric::power),
         Operator::Negate => {
             let x = Numbers::new(&args[0])?;
             map_as(packing, args, args[0].len(), |row| Ok(Some(x.value(row).negate())))
@@ -66,10 +66,12 @@ pub fn operate_as(packing: Packing, operator: Operator, args: &[ArrayRef]) -> Re
 fn combine(
     packing: Packing,
     args: &[ArrayRef],
+    short: impl Fn(Short, Short) -> Option<Short>,
     f: impl Fn(&Numeric, &Numeric) -> sightline_numeric::Result<Numeric>,
 ) -> Result<ArrayRef> {
     let (x, y) = (Numbers::new(&args[0])?, Numbers::new(&args[1])?);
-    map_as(packing, args, args[0].len(), |row| f(&x.value(row), &y.value(row)).map(Some).map_err(refused))
+    let short = |row| short(x.read_short(row)?, y.read_short(row)?);
+    map_short(packing, args, args[0].len(), short, |row| f(&x.value(row), &y.value(row)).map(Some).map_err(refused))
 }
 
 /// The variance, or with `root` the standard deviation, from counts, sums and sums of squares.

@@ -7,6 +7,8 @@ use arrow::buffer::OffsetBuffer;
 use arrow::datatypes::Decimal128Type;
 use sightline_numeric::bytes;
 
+use super::Numbers;
+
 /// The numerics `value / 10^scale`.
 pub(crate) fn encode_scaled(values: &Int64Array, scale: u16) -> ArrayRef {
     let (mut encoded, mut offsets) = (Vec::with_capacity(values.len() * 8), Vec::with_capacity(values.len() + 1));
@@ -66,4 +68,28 @@ pub fn drop_digits(decimals: &ArrayRef, digits: u32, rounding: Rounding) -> Opti
         _ => divide(values, 10_i64.checked_pow(digits)?, rounding),
     };
     Some(Int64Array::new(quotients.into(), decimals.nulls().cloned()))
+}
+
+/// Numerics rounded to so many places, as integers with that scale. `None` unless all fit in 64 bits.
+pub(crate) fn round_numerics(numerics: &ArrayRef, places: u16, rounding: Rounding) -> Option<Int64Array> {
+    let numbers = Numbers::Bytes(numerics.as_binary_opt()?.clone());
+    let mut rounded = vec![0; numerics.len()];
+    let nulls = numerics.nulls();
+    for (row, slot) in rounded.iter_mut().enumerate().filter(|(row, _)| nulls.is_none_or(|nulls| nulls.is_valid(*row)))
+    {
+        let value = numbers.read_short(row)?;
+        let Some(digits) = value.scale.checked_sub(places) else {
+            *slot = i64::try_from(value.int).ok()?.checked_mul(10_i64.checked_pow((places - value.scale).into())?)?;
+            continue;
+        };
+        let (kept, rest, power) = value.split_digits(digits.into())?;
+        let carry = match rounding {
+            Rounding::Nearest if rest.abs() >= power - rest.abs() => rest.signum(),
+            Rounding::Down => rest.signum().min(0),
+            Rounding::Up => rest.signum().max(0),
+            Rounding::Nearest | Rounding::TowardZero => 0,
+        };
+        *slot = i64::try_from(kept + carry).ok()?;
+    }
+    Some(Int64Array::new(rounded.into(), nulls.cloned()))
 }

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, Decimal128Array, Int64Array};
 use arrow::compute::{CastOptions, cast, cast_with_options};
-use arrow::datatypes::{DataType, Decimal128Type, Float32Type, Float64Type, Int64Type};
+use arrow::datatypes::{DataType, Float32Type, Float64Type, Int64Type};
 use datafusion_common::Result;
 use sightline_numeric::Numeric;
 
 use super::map;
-use super::scaled::{Rounding, drop_digits, encode_scaled};
+use super::scaled::{Rounding, drop_digits, encode_scaled, round_numerics};
 use crate::error::refused;
 use crate::simd::map_values;
 
@@ -43,7 +43,7 @@ pub(super) fn cast_to_short_decimals(array: &ArrayRef, to: &DataType) -> Option<
             let rounded = drop_digits(array, own.saturating_sub(scale), Rounding::Nearest)?;
             widen(rounded.values(), 10_i64.checked_pow(scale.saturating_sub(own))?)
         }
-        _ => return None,
+        _ => widen(round_numerics(array, u16::try_from(scale).ok()?, Rounding::Nearest)?.values(), 1),
     };
     let limit = 10_u128.pow(precision.into());
     let fits = values.iter().fold(true, |fits, value| fits & (value.unsigned_abs() < limit));
@@ -92,7 +92,10 @@ pub fn round_doubles(array: &ArrayRef, places: u16) -> Result<ArrayRef> {
 }
 
 pub(super) fn cast_to_integers(array: &ArrayRef, to: &DataType) -> Option<ArrayRef> {
-    let scale = array.as_primitive_opt::<Decimal128Type>().filter(|_| to.is_signed_integer())?.scale();
-    let rounded = drop_digits(array, u32::try_from(scale).ok()?, Rounding::Nearest)?;
+    let rounded = match array.data_type() {
+        _ if !to.is_signed_integer() => return None,
+        DataType::Decimal128(_, scale) => drop_digits(array, u32::try_from(*scale).ok()?, Rounding::Nearest)?,
+        _ => round_numerics(array, 0, Rounding::Nearest)?,
+    };
     cast_with_options(&rounded, to, &CastOptions { safe: false, ..CastOptions::default() }).ok()
 }

@@ -98,6 +98,15 @@ impl Total {
         Ok(())
     }
 
+    #[inline(always)]
+    fn add_row(&mut self, numbers: &Numbers, row: usize) -> Result<()> {
+        if numbers.read_short(row).is_some_and(|value| self.sum.accumulate_short(value)) {
+            self.finite += 1;
+            return Ok(());
+        }
+        self.add(&numbers.value(row))
+    }
+
     fn value(&self) -> Option<Numeric> {
         Some(match (self.nan, self.infinity, self.negative_infinity) {
             (0, 0, 0) if self.finite == 0 => return None,
@@ -201,7 +210,12 @@ fn encoded(value: &Numeric) -> Vec<u8> {
 
 impl Accumulator for Sum {
     fn update_batch(&mut self, values: &[ArrayRef]) -> Result<()> {
-        self.each(values, Sum::add)
+        if self.scales.is_some() || self.distinct.is_some() {
+            return self.each(values, Sum::add);
+        }
+        let (numbers, nulls) = (Numbers::new(&values[0])?, values[0].logical_nulls());
+        let mut rows = (0..values[0].len()).filter(|row| nulls.as_ref().is_none_or(|nulls| nulls.is_valid(*row)));
+        rows.try_for_each(|row| self.total.add_row(&numbers, row))
     }
 
     fn retract_batch(&mut self, values: &[ArrayRef]) -> Result<()> {
@@ -274,7 +288,7 @@ impl GroupsAccumulator for Sums {
         let (numbers, nulls) = (Numbers::new(array)?, array.nulls());
         for (row, group) in groups.iter().enumerate() {
             if nulls.is_none_or(|nulls| nulls.is_valid(row)) && filter.is_none_or(|f| f.is_valid(row) && f.value(row)) {
-                self.groups[*group].add(&numbers.value(row))?;
+                self.groups[*group].add_row(&numbers, row)?;
             }
         }
         Ok(())

@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, Int64Array, LargeBinaryArray};
 use arrow::buffer::OffsetBuffer;
-use sightline_numeric::{Numeric, bytes};
+use sightline_numeric::{Numeric, Short, bytes};
 
 /// No stored value starts with it.
 const MARKER: u8 = 0x01;
-const UNPACKED_BYTES: usize = 19;
+pub(super) const UNPACKED_BYTES: usize = 19;
 
 /// The form in which a function returns its numerics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,30 +21,38 @@ pub enum Packing {
     Unpacked,
 }
 
+/// In two pieces, each of which is later read as it was written: anything else stalls the processor.
 #[inline]
-fn unpack(int: i128, scale: u16) -> [u8; UNPACKED_BYTES] {
-    let mut unpacked = [MARKER; UNPACKED_BYTES];
-    unpacked[1..3].copy_from_slice(&scale.to_le_bytes());
-    unpacked[3..].copy_from_slice(&int.to_le_bytes());
-    unpacked
+pub(super) fn write_short(value: Short, out: &mut Vec<u8>) {
+    let [low, high] = value.scale.to_le_bytes();
+    out.extend_from_slice(&[MARKER, low, high]);
+    out.extend_from_slice(&value.int.to_le_bytes());
 }
 
 /// Appends a value, unpacked if it has at most 128 bits.
 #[inline]
 pub(super) fn write(value: &Numeric, out: &mut Vec<u8>) {
-    match value.decimal().and_then(|decimal| Some((decimal.small()?, decimal.scale()))) {
-        Some((int, scale)) => out.extend_from_slice(&unpack(int, scale as u16)),
+    match value.to_short() {
+        Some(short) => write_short(short, out),
         None => bytes::encode(value, out),
+    }
+}
+
+/// Reads an unpacked value, or a short one that is stored.
+#[inline]
+pub(super) fn read_short(value: &[u8]) -> Option<Short> {
+    match value {
+        [MARKER, low, high, int @ ..] => {
+            Some(Short { int: i128::from_le_bytes(int.try_into().ok()?), scale: u16::from_le_bytes([*low, *high]) })
+        }
+        _ => bytes::decode_short(value),
     }
 }
 
 /// Reads a value in either form.
 #[inline]
 pub(super) fn read(value: &[u8]) -> Numeric {
-    match <[u8; UNPACKED_BYTES]>::try_from(value) {
-        Ok([MARKER, low, high, int @ ..]) => Numeric::new(i128::from_le_bytes(int), u16::from_le_bytes([low, high])),
-        _ => bytes::decode(value),
-    }
+    read_short(value).map_or_else(|| bytes::decode(value), Numeric::from)
 }
 
 /// The numerics `value / 10^scale`, unpacked. The ends of `bigint` stand for the infinities.
@@ -56,7 +64,7 @@ pub fn unpack_scaled(values: &Int64Array, scale: u16) -> ArrayRef {
         match *value {
             i64::MAX => bytes::encode(&Numeric::Infinity, &mut out),
             i64::MIN => bytes::encode(&Numeric::NegativeInfinity, &mut out),
-            finite => out.extend_from_slice(&unpack(finite.into(), scale)),
+            finite => write_short(Short { int: finite.into(), scale }, &mut out),
         }
         offsets.push(out.len() as i64);
     }

@@ -9,7 +9,7 @@ use arrow::datatypes::{
     TimestampMicrosecondType,
 };
 use datafusion_common::{DataFusionError, Result, internal_err};
-use sightline_numeric::Numeric;
+use sightline_numeric::{Numeric, Short};
 use sightline_types::civil::{DAY_US, civil_from_days, days_from_civil, iso_week};
 use sightline_types::zone::is_infinite;
 
@@ -17,7 +17,7 @@ use super::bulk::Times;
 use super::fast_paths;
 use super::unit::{Unit, unsupported};
 use crate::error::{refuse, refused};
-use crate::numeric::{Packing, map, map_as, unpack_scaled};
+use crate::numeric::{Packing, map, map_short, unpack_scaled};
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const FUNCTION: Function = Function::new(
@@ -54,8 +54,12 @@ pub const WHOLE: &str = "extract whole";
 
 /// Whether a field of a date or timestamp is a whole number.
 pub fn is_whole(field: &str) -> bool {
+    is_cyclic(field) || matches!(field, "year" | "isoyear" | "decade" | "century" | "millennium")
+}
+
+/// Whether a whole field is NULL, and not infinite, for an infinite date or timestamp.
+pub fn is_cyclic(field: &str) -> bool {
     matches!(field, "minute" | "hour" | "day" | "dow" | "isodow" | "doy" | "week" | "month" | "quarter")
-        || matches!(field, "year" | "isoyear" | "decade" | "century" | "millennium")
 }
 
 /// What [`WHOLE`] has made as the numerics that EXTRACT makes.
@@ -109,8 +113,8 @@ pub fn unpack_epochs(array: &ArrayRef) -> Result<ArrayRef> {
     let Some(intervals) = array.as_primitive_opt::<IntervalMonthDayNanoType>() else {
         return internal_err!("epochs of {}", array.data_type());
     };
-    let read_epoch = |row| Ok(Some(Numeric::new(count_microseconds(&intervals.value(row)), 6)));
-    map_as(Packing::Unpacked, std::slice::from_ref(array), array.len(), read_epoch)
+    let read_epoch = |row| Some(Short { int: count_microseconds(&intervals.value(row)), scale: 6 });
+    map_short(Packing::Unpacked, std::slice::from_ref(array), array.len(), read_epoch, |_| Ok(None))
 }
 
 /// A year has 365.25 days, and a month 30.

@@ -3,7 +3,8 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray};
+use arrow::array::{Array, ArrayRef, AsArray, Int64Array};
+use arrow::buffer::NullBuffer;
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, FieldRef, Int64Type};
 use datafusion::common::{Column, DFSchema, Result, ScalarValue};
@@ -48,7 +49,74 @@ pub(super) fn read_extract<'a>(expr: &'a Expr, schema: &DFSchema) -> Option<(&'a
 
 /// The expression as an integer, if it is such a numeric.
 pub(super) fn whole(expr: &Expr, schema: &DFSchema) -> Option<Expr> {
-    whole_field(expr, schema).or_else(|| whole_epoch_bucket(expr, schema)).or_else(|| whole_decimal(expr, schema))
+    whole_field(expr, schema)
+        .or_else(|| whole_epoch_bucket(expr, schema))
+        .or_else(|| whole_decimal(expr, schema))
+        .or_else(|| whole_sum(expr, schema))
+}
+
+/// A sum of multiples of fields, such as `extract(year from t) * 100 + extract(month from t)`.
+fn whole_sum(expr: &Expr, schema: &DFSchema) -> Option<Expr> {
+    let ("numeric_add" | "numeric_sub" | "numeric_mul", _) = split_call(expr)? else { return None };
+    let mut sum = FieldSum::default();
+    sum.add_term(expr, 1, schema)?;
+    let FieldSum { fields, factors, constant, .. } = sum;
+    let name = format!("sum of fields {factors:?} {constant}");
+    let body: Body = Arc::new(move |arrays| {
+        let (mut sums, mut nulls) = (vec![constant; arrays[0].len()], None);
+        for (array, factor) in arrays.iter().zip(&factors) {
+            for (sum, field) in sums.iter_mut().zip(array.as_primitive::<Int64Type>().values()) {
+                *sum = match (*sum, *field) {
+                    (infinite @ (i64::MIN | i64::MAX), _) | (_, infinite @ (i64::MIN | i64::MAX)) => infinite,
+                    (sum, field) => sum.wrapping_add(field.wrapping_mul(*factor)),
+                };
+            }
+            nulls = NullBuffer::union(nulls.as_ref(), array.nulls());
+        }
+        Ok(Arc::new(Int64Array::new(sums.into(), nulls)))
+    });
+    (!fields.is_empty()).then(|| Kernel::call(&name, field(DataType::Int64), fields, body))
+}
+
+/// Fields are below 2^23 and factors below 2^31, so a few terms cannot overflow.
+#[derive(Default)]
+struct FieldSum {
+    fields: Vec<Expr>,
+    factors: Vec<i64>,
+    constant: i64,
+    terms: usize,
+    /// Only one field may be infinite, and only with a positive factor, so that no sum is NaN or changes its sign.
+    may_be_infinite: bool,
+}
+
+impl FieldSum {
+    const TERMS_MAX: usize = 24;
+
+    fn add_term(&mut self, expr: &Expr, factor: i64, schema: &DFSchema) -> Option<()> {
+        let multiply = |other: &Expr| i32::try_from(read_integer(other)?.checked_mul(factor)?).ok().map(i64::from);
+        self.terms = Some(self.terms + 1).filter(|terms| *terms <= FieldSum::TERMS_MAX)?;
+        if read_integer(expr).is_some() {
+            self.constant += multiply(expr)?;
+            return Some(());
+        }
+        match split_call(expr)? {
+            (name @ ("numeric_add" | "numeric_sub"), [left, right]) => {
+                self.add_term(left, factor, schema)?;
+                self.add_term(right, if name == "numeric_add" { factor } else { -factor }, schema)
+            }
+            ("numeric_mul", [term, other] | [other, term]) if let Some(factor) = multiply(other) => {
+                self.add_term(term, Some(factor).filter(|factor| *factor != 0)?, schema)
+            }
+            _ => {
+                if !date_part::is_cyclic(read_extract(expr, schema)?.0) {
+                    (factor > 0 && !std::mem::replace(&mut self.may_be_infinite, true)).then_some(())?;
+                }
+                self.fields.push(whole_field(expr, schema)?);
+                self.factors.push(factor);
+                Some(())
+            }
+        }
+    }
 }
 
 fn whole_field(expr: &Expr, schema: &DFSchema) -> Option<Expr> {
