@@ -1,4 +1,4 @@
-"""Parts store the frequent paths of `jsonb` documents as columns, and every reader still gets the documents as they were."""
+"""Parts store the frequent paths of `jsonb` documents as columns, and readers still get the exact documents."""
 
 import re
 
