@@ -23,7 +23,7 @@ use crate::encryption::{PartKey, PartOutput};
 use crate::integrity::checksums::ChecksumWriter;
 use crate::lexeme_filter::{FilterWriter, indexed_columns};
 use crate::memory::used_by_rows;
-use crate::properties::choose_properties;
+use crate::properties::{choose_compression, choose_properties};
 use crate::shredding::Shredder;
 use crate::sort::Run;
 use crate::stats::StatsBuilder;
@@ -94,9 +94,13 @@ fn encode(def: &TableDef, encoder: &Encoder, row_group: u64, sender: mpsc::Sende
     let sample = run.sample(SAMPLE_ROWS)?;
     let with_row = sample.schema_ref().column_with_name(ROW_COLUMN).is_some();
     let schema = part_schema(def, with_row);
-    let shredder =
-        if *is_shredded { Shredder::choose(def, &schema, &sample, run.rows())? } else { Shredder::none(&schema) };
-    let properties = choose_properties(def, &sample, &shredder, run.rows(), row_group, *dense)?;
+    let compression = choose_compression(*dense)?;
+    let shredder = if *is_shredded {
+        Shredder::choose(def, &schema, &sample, run.rows(), compression)?
+    } else {
+        Shredder::none(&schema)
+    };
+    let properties = choose_properties(def, &sample, &shredder, run.rows(), row_group, compression)?;
     let mut writer = ArrowWriter::try_new(Sink::new(sender, key.as_ref()), shredder.schema(), Some(properties))?;
     let mut stats = StatsBuilder::new(def);
     let mut filters = indexed_columns(def).map(FilterWriter::new).collect::<Vec<_>>();

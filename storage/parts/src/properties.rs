@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
 use arrow::compute::{max, min};
-use arrow::datatypes::{DataType, Int64Type};
+use arrow::datatypes::{DataType, Field, Int64Type};
 use arrow::row::{RowConverter, SortField};
 use parquet::basic::{Compression, Encoding, ZstdLevel};
 use parquet::file::metadata::{KeyValue, SortingColumn};
@@ -16,7 +16,7 @@ use sightline_catalog::TableDef;
 use sightline_types::error::Result;
 
 use crate::lexeme_filter::{INDEXED_GROUP_ROWS, indexed_columns};
-use crate::shredding::{DocumentSplitter, Shredder};
+use crate::shredding::Shredder;
 use crate::stats::has_order;
 use crate::stored::ROW_COLUMN;
 
@@ -44,9 +44,8 @@ pub(crate) fn choose_properties(
     shredder: &Shredder,
     rows: usize,
     row_group: u64,
-    dense: bool,
+    compression: Compression,
 ) -> Result<WriterProperties> {
-    let compression = if dense { Compression::ZSTD(ZstdLevel::try_new(1)?) } else { Compression::LZ4_RAW };
     let key = |k: &str, v: String| KeyValue::new(k.to_string(), v);
     let group_rows = if indexed_columns(def).next().is_some() { INDEXED_GROUP_ROWS } else { ROW_GROUP_ROWS };
     let mut properties = WriterProperties::builder()
@@ -62,11 +61,9 @@ pub(crate) fn choose_properties(
             key("sightline.table_version", def.version.to_string()),
             key("sightline.version", env!("CARGO_PKG_VERSION").to_string()),
         ]));
-    for (column, values) in def.columns.iter().zip(sample.columns()) {
+    for (position, (column, values)) in def.columns.iter().zip(sample.columns()).enumerate() {
         let path = ColumnPath::new(vec![column.stored_name.clone()]);
-        if values.data_type().is_nested()
-            || shredder.list_documents().any(|documents| documents.name == column.stored_name)
-        {
+        if values.data_type().is_nested() || shredder.is_shredded(position) {
             continue;
         }
         let distinct = distinct_estimate(values, rows)?;
@@ -87,39 +84,61 @@ pub(crate) fn choose_properties(
             properties = properties.set_column_statistics_enabled(path, EnabledStatistics::None);
         }
     }
-    for documents in shredder.list_documents() {
-        properties = configure_documents(properties, documents, rows)?;
-    }
     let row = ColumnPath::new(vec![ROW_COLUMN.to_string()]);
-    Ok(properties
+    Ok(shredder
+        .configure(properties)
         .set_column_dictionary_enabled(row.clone(), false)
         .set_column_encoding(row, Encoding::DELTA_BINARY_PACKED)
         .build())
 }
 
-/// Reading one document decodes a page and the dictionary of each of its columns, so these are smaller than usual.
-fn configure_documents(
+pub(crate) fn choose_compression(dense: bool) -> Result<Compression> {
+    Ok(if dense { Compression::ZSTD(ZstdLevel::try_new(1)?) } else { Compression::LZ4_RAW })
+}
+
+/// What a sample tells about the column of a document's path.
+pub(crate) struct PathProfile {
+    distinct: f64,
+    /// The share of the rows that have a value.
+    share: f64,
+    repeats: bool,
+    has_bloom_filter: bool,
+}
+
+impl PathProfile {
+    pub(crate) fn new(sample: &ArrayRef, rows: usize) -> Result<PathProfile> {
+        let (distinct, share) =
+            (distinct_estimate(sample, rows)?, 1.0 - sample.null_count() as f64 / sample.len() as f64);
+        let repeats = distinct <= rows as f64 * share * DICTIONARY_SHARE;
+        Ok(PathProfile { distinct, share, repeats, has_bloom_filter: !repeats && wants_bloom_filter(sample) })
+    }
+
+    /// Whether most rows have one of a few values.
+    pub(crate) fn is_label(&self) -> bool {
+        self.repeats && self.share > 0.5
+    }
+}
+
+/// For a column of templates, followed by its paths. Reading one document decodes a page and the dictionary of each, so these
+/// are smaller than usual.
+pub(crate) fn configure_documents(
     mut properties: WriterPropertiesBuilder,
-    documents: &DocumentSplitter,
-    rows: usize,
-) -> Result<WriterPropertiesBuilder> {
-    let templates = ColumnPath::new(vec![documents.name.clone()]);
-    properties = properties.set_column_statistics_enabled(templates, EnabledStatistics::None);
-    for (name, sample) in documents.list_path_samples() {
-        let path = ColumnPath::new(vec![name]);
-        let distinct = distinct_estimate(sample, rows)?;
-        let values = rows as f64 * (1.0 - sample.null_count() as f64 / sample.len() as f64);
-        let repeats = distinct <= values * DICTIONARY_SHARE;
-        if !repeats && wants_bloom_filter(sample) {
-            properties = add_bloom_filter(properties, &path, distinct, BLOOM_FPP);
+    fields: &[Field],
+    profiles: &[PathProfile],
+) -> WriterPropertiesBuilder {
+    let to_path = |field: &Field| ColumnPath::new(vec![field.name().clone()]);
+    properties = properties.set_column_statistics_enabled(to_path(&fields[0]), EnabledStatistics::None);
+    for (path, profile) in fields[1..].iter().map(to_path).zip(profiles) {
+        if profile.has_bloom_filter {
+            properties = add_bloom_filter(properties, &path, profile.distinct, BLOOM_FPP);
         }
         properties = properties
-            .set_column_dictionary_enabled(path.clone(), repeats)
+            .set_column_dictionary_enabled(path.clone(), profile.repeats)
             .set_column_dictionary_page_size_limit(path.clone(), PATH_DICTIONARY_BYTES)
             .set_column_data_page_size_limit(path.clone(), PATH_PAGE_BYTES)
             .set_column_encoding(path, Encoding::DELTA_LENGTH_BYTE_ARRAY);
     }
-    Ok(properties)
+    properties
 }
 
 fn add_bloom_filter(

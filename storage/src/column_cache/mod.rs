@@ -63,6 +63,8 @@ const HOTTER: f64 = 2.0;
 const VALUE_BYTES: usize = 8;
 /// Once a statement needed the memory nothing is decoded for so long.
 const REST: Duration = Duration::from_secs(5);
+/// What was derived from hot rows outlives them by at most about this long.
+const SWEEP_PAUSE: Duration = Duration::from_secs(5);
 /// Memory is given up in pieces of at least one part in so many of the limit: statements ask in small steps.
 const GIVEN_FRACTION: u64 = 16;
 /// Queries may ask for any number of derived columns. A part remembers the uses of so many that are not in memory.
@@ -274,9 +276,13 @@ impl ColumnCache {
         self.pressed.lock().is_some_and(|at| at.elapsed() < REST)
     }
 
-    /// Decodes what is wished for, as long as the node runs.
+    /// Decodes what is wished for and frees what is outdated, as long as the node runs.
     pub(crate) async fn run(self: Arc<Self>, mut wished: Receiver<Wish>) {
-        while let Some(Wish { def, derived, part, positions }) = wished.recv().await {
+        loop {
+            let wish = tokio::time::timeout(SWEEP_PAUSE, wished.recv()).await;
+            self.hot.lock().sweep(u64::MAX);
+            let Ok(wish) = wish else { continue };
+            let Some(Wish { def, derived, part, positions }) = wish else { return };
             if let Err(e) = self.decode_columns(&part, Wanted::list(&def, &derived, &positions)).await {
                 // A query that reads the part says what is wrong with it.
                 tracing::debug!(part = part.meta.path, error = %e, "could not decode columns");
@@ -297,7 +303,6 @@ impl ColumnCache {
     #[boxed]
     async fn decode_columns(&self, part: &Part, mut columns: Vec<Wanted<'_>>) -> Result<bool> {
         let now = Instant::now();
-        self.hot.lock().sweep(u64::MAX);
         let known = part.columns.known(&columns, part.meta.rows, now);
         let coldest = known.iter().map(|(heat, _)| *heat).fold(f64::INFINITY, f64::min);
         if !self.has_room(known.iter().map(|(_, bytes)| bytes).sum(), coldest) {

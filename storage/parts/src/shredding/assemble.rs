@@ -11,12 +11,12 @@ use sightline_types::error::{Error, Result};
 use sightline_types::json::value::write_text;
 use sightline_types::json::walk::{Keys, find_member};
 
-use super::{MARKER_BYTES, Marker, ShreddedColumn, VERBATIM, find_marker};
+use super::{MARKER_BYTES, Marker, PATHS_MAX, ShreddedColumn, VERBATIM, find_marker};
 
 /// The text of a batch is cut into buffers of about this size, like the pages of a column.
 const BUFFER_BYTES: usize = 1 << 20;
 /// Templates are forgotten once they have so many pieces.
-const PIECES_MAX: usize = 16 * 1024;
+const PIECES_MAX: usize = 8192;
 /// Shorter text is copied with a fixed length, which needs no call.
 const SHORT_BYTES: usize = 32;
 /// A string of up to so many bytes is stored in its view.
@@ -36,8 +36,8 @@ pub struct Assembly {
 /// Text of a template, and the value that follows it.
 struct Piece<'a> {
     text: &'a [u8],
-    /// The same with padding, if it is short.
-    padded: [u8; SHORT_BYTES],
+    /// The same with what follows it in the template, if it is short and that is long enough.
+    padded: Option<&'a [u8; SHORT_BYTES]>,
     /// The values of a path, and whether they need quotes and escapes.
     value: Option<(&'a StringViewArray, bool)>,
 }
@@ -64,7 +64,11 @@ impl Assembly {
     /// XX001 if they do not fit together.
     pub fn evaluate(&self, inputs: &[ArrayRef]) -> Result<ArrayRef> {
         let inputs = inputs.iter().map(|input| input.as_string_view_opt()).collect::<Option<Vec<_>>>();
-        let (templates, paths) = inputs.as_deref().and_then(<[_]>::split_first).ok_or_else(report_damage)?;
+        let (templates, values) = inputs.as_deref().and_then(<[_]>::split_first).ok_or_else(report_damage)?;
+        let mut paths = [None; PATHS_MAX];
+        for (number, values) in self.paths.iter().zip(values) {
+            *paths.get_mut(*number).ok_or_else(report_damage)? = Some(*values);
+        }
         let mut output = Output::new(templates.len());
         // Rows that share an entry of a dictionary have the same view.
         let (mut known, mut pieces) = (HashMap::<u128, Range<usize>>::new(), Vec::new());
@@ -81,7 +85,7 @@ impl Assembly {
                         pieces.clear();
                     }
                     let start = pieces.len();
-                    self.parse_template(templates.value(row), paths, &mut pieces)?;
+                    self.parse_template(templates.value(row), &paths, &mut pieces)?;
                     known.insert(*view, start..pieces.len());
                     start..pieces.len()
                 }
@@ -95,7 +99,7 @@ impl Assembly {
     fn parse_template<'a>(
         &self,
         template: &'a str,
-        paths: &[&'a StringViewArray],
+        paths: &[Option<&'a StringViewArray>; PATHS_MAX],
         pieces: &mut Vec<Piece<'a>>,
     ) -> Result<()> {
         let verbatim = template.strip_prefix(VERBATIM);
@@ -110,31 +114,30 @@ impl Assembly {
         while let Some(found) = find_marker(&text[at..]).filter(|_| verbatim.is_none()) {
             let start = (at + found).checked_sub(1).filter(|start| *start >= at).ok_or_else(report_damage)?;
             at = start + MARKER_BYTES;
-            let digits = value.get(start + 2..at - 1).filter(|_| at <= text.len());
-            let number = digits.and_then(|digits| usize::from_str_radix(digits, 16).ok()).ok_or_else(report_damage)?;
-            let Some(path) = self.paths.binary_search(&number).ok().and_then(|input| paths.get(input)) else {
-                pieces.extend([Piece::new(&text[copied..start], None), Piece::new(b"0", None)]);
+            let Some(&[_, _, high, low, _]) = text.get(start..at) else { return Err(report_damage()) };
+            let [high, low] = [high, low].map(|digit| char::from(digit).to_digit(16));
+            let number = high.zip(low).map(|(high, low)| high * 16 + low).ok_or_else(report_damage)?;
+            let Some(path) = paths[number as usize] else {
+                pieces.extend([Piece::new(text, copied..start, None), Piece::new(b"0", 0..1, None)]);
                 copied = at;
                 continue;
             };
             // A plain string is written between the quotes of its marker.
             let quotes = usize::from(text[start + 1] == Marker::Quoted as u8);
             let is_escaped = text[start + 1] == Marker::Escaped as u8;
-            pieces.push(Piece::new(&text[copied..start + quotes], Some((path, is_escaped))));
+            pieces.push(Piece::new(text, copied..start + quotes, Some((path, is_escaped))));
             copied = at - quotes;
         }
-        pieces.push(Piece::new(&text[copied..], None));
+        pieces.push(Piece::new(text, copied..text.len(), None));
         Ok(())
     }
 }
 
 impl<'a> Piece<'a> {
-    fn new(text: &'a [u8], value: Option<(&'a StringViewArray, bool)>) -> Piece<'a> {
-        let mut padded = [0; SHORT_BYTES];
-        if let Some(start) = padded.get_mut(..text.len()) {
-            start.copy_from_slice(text);
-        }
-        Piece { text, padded, value }
+    #[inline]
+    fn new(template: &'a [u8], range: Range<usize>, value: Option<(&'a StringViewArray, bool)>) -> Piece<'a> {
+        let padded = template[range.start..].first_chunk().filter(|_| range.len() <= SHORT_BYTES);
+        Piece { text: &template[range], padded, value }
     }
 }
 
@@ -157,9 +160,9 @@ impl Output {
     fn push_row(&mut self, pieces: &[Piece<'_>], row: usize) -> Result<()> {
         let start = self.text.len();
         for piece in pieces {
-            match piece.text.len() {
-                length @ ..=SHORT_BYTES => self.push_padded(&piece.padded, length),
-                _ => self.text.extend_from_slice(piece.text),
+            match piece.padded {
+                Some(padded) => self.push_padded(padded, piece.text.len()),
+                None => self.text.extend_from_slice(piece.text),
             }
             if let Some((values, is_escaped)) = piece.value {
                 self.push_value(values, row, is_escaped)?;

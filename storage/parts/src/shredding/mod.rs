@@ -1,6 +1,6 @@
 //! Stores the frequent paths of a `jsonb` column as Parquet columns of their own, so that a query decodes only those it reads.
 //!
-//! Each part chooses its paths by a sample (`choice`). A path is a chain of object keys, and none is the beginning of another.
+//! Each part chooses its paths by a sample (`choice`), unless they would take more room (`shredder`). A path is a chain of object keys, and none is the beginning of another.
 //!
 //! - A **path column** holds exactly what `#>>` returns, for every row and whatever type the value has. So a scan reads it like
 //!   any text column, with its dictionary, bounds and bloom filter.
@@ -16,6 +16,7 @@
 
 mod assemble;
 mod choice;
+mod shredder;
 mod split;
 #[cfg(test)]
 mod tests;
@@ -29,7 +30,7 @@ use sightline_types::error::Result;
 
 pub use self::assemble::Assembly;
 pub use self::choice::list_candidates;
-pub(crate) use self::split::{DocumentSplitter, Shredder};
+pub(crate) use self::shredder::Shredder;
 
 /// Marks a column of templates. Its path columns are named by this prefix and their numbers, and are consecutive and sorted.
 const PREFIX_KEY: &str = "sightline.path_prefix";
@@ -48,18 +49,28 @@ enum Marker {
     Escaped = 3,
 }
 
+/// As many paths as a marker can number.
+const PATHS_MAX: usize = 256;
 /// The length of a marker, with its quotes.
 const MARKER_BYTES: usize = 5;
 /// Begins a template that has no markers, because its text has their bytes and so is not JSON.
 const VERBATIM: char = '\u{4}';
 
+/// The first byte that is at most the last [`Marker`]. Markers lie too close together for `memchr` to pay.
+#[inline]
 fn find_marker(text: &[u8]) -> Option<usize> {
-    memchr::memchr3(Marker::Bare as u8, Marker::Quoted as u8, Marker::Escaped as u8, text)
-}
-
-/// Whether a column of a part's file holds templates instead of documents.
-pub fn has_templates(field: &Field) -> bool {
-    field.metadata().contains_key(PREFIX_KEY)
+    const ONES: u64 = u64::from_ne_bytes([1; 8]);
+    const LIMIT: u8 = Marker::Escaped as u8 + 1;
+    let (words, rest) = text.as_chunks::<8>();
+    for (number, word) in words.iter().enumerate() {
+        let word = u64::from_le_bytes(*word);
+        // Only the lowest flag is sure to mark such a byte.
+        let flags = word.wrapping_sub(ONES * u64::from(LIMIT)) & !word & (ONES << 7);
+        if flags != 0 {
+            return Some(number * 8 + flags.trailing_zeros() as usize / 8);
+        }
+    }
+    rest.iter().position(|byte| *byte < LIMIT).map(|at| words.len() * 8 + at)
 }
 
 /// A `jsonb` column of one part, and the paths that are stored beside it.

@@ -1,4 +1,5 @@
 use arrow::array::{Array, AsArray, StringViewArray};
+use parquet::basic::Compression;
 use sightline_catalog::TableDef;
 use sightline_types::ids::TableId;
 use sightline_types::sql_type::SqlType;
@@ -8,7 +9,7 @@ use crate::stored::stored_schema;
 
 const ROWS: usize = 1000;
 
-/// The columns of a file with these documents. They must be read back unchanged.
+/// The columns of a file of which these documents are a sample. They must be read back unchanged.
 fn shred(documents: &[Option<String>]) -> RecordBatch {
     let def = TableDef::new_internal(TableId(1), "t", [("doc", SqlType::Jsonb)], 0);
     let schema = stored_schema(&def, false);
@@ -17,7 +18,10 @@ fn shred(documents: &[Option<String>]) -> RecordBatch {
         vec![Arc::new(StringViewArray::from_iter(documents.iter().map(Option::as_deref)))],
     )
     .unwrap();
-    let stored = Shredder::choose(&def, &schema, &rows, rows.num_rows()).unwrap().split(&rows).unwrap();
+    let stored = Shredder::choose(&def, &schema, &rows, rows.num_rows() * 100, Compression::LZ4_RAW)
+        .unwrap()
+        .split(&rows)
+        .unwrap();
     let projection = Projection::new(stored.schema_ref(), |_| true).unwrap();
     assert_eq!(projection.apply(stored.clone()).unwrap(), rows);
     stored
@@ -99,28 +103,32 @@ fn text_that_is_not_normalised_or_not_json_is_restored() {
 
 #[test]
 fn keys_that_are_ids_get_no_columns() {
-    let stored = shred(&mix(&[], |n| format!(r#"{{"k{n}": 1, "scores": {{"u{n}": 1, "v{n}": 2}}}}"#)));
-    assert_eq!(list_paths(&stored), [r#""scores""#]);
+    let documents = (0..ROWS).map(|n| format!(r#"{{"k{n}": 1, "scores": {{"u{n}": 1, "v{n}": 2}}}}"#));
+    assert_eq!(choice::choose_paths(&StringViewArray::from_iter_values(documents), ROWS, PATHS_MAX), [["scores"]]);
 }
 
 #[test]
 fn paths_are_limited_in_number_and_depth() {
     let wide = |n| (1000..1300).map(|key| format!(r#""{key}": {n}"#)).collect::<Vec<_>>().join(", ");
-    assert_eq!(list_paths(&shred(&mix(&[], |n| format!("{{{}}}", wide(n))))).len(), 128);
+    assert_eq!(list_paths(&shred(&mix(&[], |n| format!("{{{}}}", wide(n))))).len(), 256);
     let stored = shred(&mix(&[], |n| format!("{}{n}{}", r#"{"a": "#.repeat(50), "}".repeat(50))));
     assert_eq!(list_paths(&stored), [[r#""a""#; 8].join(".")]);
 }
 
 #[test]
-fn few_documents_and_those_that_repeat_stay_whole() {
+fn documents_stay_whole_where_that_is_smaller() {
+    let scatter = |n: usize| (n as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 16;
+    let links = |n| Vec::from_iter((0..9).map(|key| format!(r#""{key}": "/users/{:x}/{key}""#, scatter(n)))).join(", ");
     assert_eq!(shred(&mix(&[], |n| format!(r#"{{"host": "h{}"}}"#, n % 20))).num_columns(), 1);
-    assert_eq!(shred(&mix(&[], |n| format!(r#"{{"a": {n}}}"#))[..100]).num_columns(), 1);
+    assert_eq!(shred(&mix(&[], |n| format!("{{{}}}", links(n)))).num_columns(), 1);
+    let labelled = mix(&[], |n| format!(r#"{{{}, "kind": "{:x}"}}"#, links(n), scatter(scatter(n) as usize % 200)));
+    assert_eq!(list_paths(&shred(&labelled)), [r#""kind""#]);
 }
 
 #[test]
 fn long_documents_fill_several_buffers() {
-    let stored = shred(&mix(&[], |n| format!(r#"{{"a": "{n}{}"}}"#, "长".repeat(1000))));
-    let documents = Source::of_column(stored.schema_ref(), 0).unwrap().read(&[0, 1], stored.columns()).unwrap();
+    let stored = shred(&mix(&[], |n| format!(r#"{{"a": "{}", "n": {n}}}"#, "长".repeat(1000))));
+    let documents = Source::of_column(stored.schema_ref(), 0).unwrap().read(&[0, 1, 2], stored.columns()).unwrap();
     assert_eq!(documents.as_string_view().data_buffers().len(), 3);
     assert!(documents.get_buffer_memory_size() < 3100 * ROWS);
 }

@@ -22,7 +22,7 @@ use sightline_storage::catalog::ColumnDef;
 use sightline_storage::parts::Part;
 use sightline_storage::snapshot::TableSnapshot;
 use sightline_storage::table::memory::compacted;
-use sightline_storage::table::shredding::has_templates;
+use sightline_storage::table::shredding;
 use sightline_storage::table::stored::{converted, missing_value};
 
 const WINDOWS: usize = 32;
@@ -151,16 +151,26 @@ async fn read_window(
     let Some(leaf) = chunks.iter().position(|chunk| chunk.column_descr().name() == column.stored_name) else {
         return Ok(None);
     };
-    // Assembling documents would cost more than their sample is worth.
-    let is_shredded = builder.schema().field_with_name(&column.stored_name).is_ok_and(has_templates);
-    if is_shredded || chunks[leaf].uncompressed_size() > chunks[leaf].num_values().saturating_mul(VALUE_BYTES_MAX) {
+    let root = builder.parquet_schema().get_column_root_idx(leaf);
+    let source = shredding::Source::of_column(builder.schema(), root).map_err(to_datafusion)?;
+    let value_bytes = match source {
+        shredding::Source::Column(_) => chunks[leaf].uncompressed_size() / chunks[leaf].num_values().max(1),
+        // The footer does not tell how long the documents are.
+        shredding::Source::Assembled(_) => (part.meta.raw_bytes / part.meta.rows.max(1)).cast_signed(),
+    };
+    if value_bytes > VALUE_BYTES_MAX {
         return Ok(None);
     }
-    let mask = ProjectionMask::leaves(builder.parquet_schema(), [leaf]);
+    let roots = shredding::Source::list_roots([&source]);
+    let mask = ProjectionMask::roots(builder.parquet_schema(), roots.iter().copied());
     let builder = builder.with_projection(mask).with_row_groups(vec![group]).with_batch_size(WINDOW_ROWS);
     let mut batches = builder.with_offset(window.start).with_limit(window.rows).build()?;
     let batch = batches.try_next().await?.ok_or_else(|| exec_datafusion_err!("a row group has too few rows"))?;
-    converted(batch.column(0), &column.ty.arrow()).map(Some).map_err(to_datafusion)
+    source
+        .read(&roots, batch.columns())
+        .and_then(|values| converted(&values, &column.ty.arrow()))
+        .map(Some)
+        .map_err(to_datafusion)
 }
 
 /// Counts in how many windows each value occurs. Counting rows instead would mistake clustered values for frequent ones.

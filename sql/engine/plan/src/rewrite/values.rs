@@ -36,7 +36,9 @@ pub(super) fn typed(values: &mut ast::Values) {
             continue;
         };
         // Beside a numeric an integer is one, too, with a scale of its own.
-        let numeric = is_numeric(&ty) && cells().filter_map(shown_type).any(|t| is_numeric(&t));
+        let is_string = |cell: &Expr| matches!(cell, Expr::Value(v) if matches!(v.value, Value::SingleQuotedString(_)));
+        let shows_numeric = |cell: &Expr| is_string(cell) || shown_type(cell).is_some_and(|t| is_numeric(&t));
+        let numeric = is_numeric(&ty) && cells().any(shows_numeric);
         if numeric {
             ty = DataType::Numeric(ExactNumberInfo::None);
         }
