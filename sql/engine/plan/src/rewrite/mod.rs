@@ -52,7 +52,7 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     BinaryOperator, Distinct, Expr, FunctionArg, FunctionArgExpr, GroupByExpr, LimitClause, Query, Select, SelectItem,
-    SetExpr, TableFactor, UnaryOperator, Value, VisitorMut,
+    TableFactor, UnaryOperator, Value, VisitorMut,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_analysis::ResolvedNames;
@@ -474,9 +474,7 @@ impl VisitorMut for Pass {
         set_returning::in_row_order(query);
         set_returning::named(query);
         casts::named(&mut query.body, &mut query.order_by);
-        if let SetExpr::Values(rows) = query.body.as_mut() {
-            values::typed(rows);
-        }
+        values::type_arms(&mut query.body);
         ControlFlow::Continue(())
     }
 

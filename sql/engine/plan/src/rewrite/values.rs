@@ -19,8 +19,20 @@ use super::literals::exact_float;
 /// A column with more cells whose types may differ is left to the planner.
 const KINDS_MAX: usize = 32;
 
+/// Applies [`typed`] to a query that is VALUES, and to each such arm of its set operations.
+pub(super) fn type_arms(body: &mut ast::SetExpr) {
+    let mut pending = vec![body];
+    while let Some(arm) = pending.pop() {
+        match arm {
+            ast::SetExpr::Values(values) => typed(values),
+            ast::SetExpr::SetOperation { left, right, .. } => pending.extend([left.as_mut(), right.as_mut()]),
+            _ => {}
+        }
+    }
+}
+
 /// Casts the literals of each column whose type other rows show.
-pub(super) fn typed(values: &mut ast::Values) {
+fn typed(values: &mut ast::Values) {
     let width = values.rows.iter().map(|row| row.len()).min().unwrap_or(0);
     if values.rows.len() < 2 {
         return;
