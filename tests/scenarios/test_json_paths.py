@@ -210,6 +210,11 @@ class ShreddedWithoutCache(Shredded):
     def settings(cls):
         return {"result_cache_size": 0, "column_cache_size": 0}
 
+    def test_these_documents_get_columns_for_their_paths(self):
+        self.db.run("OPTIMIZE TABLE t")
+        path = self.db.run("SELECT path FROM sys.parts WHERE table_name = 't' AND tier = 'cold'")
+        self.assertTrue(b"_2_4" in (self.server.data / path).read_bytes())
+
 
 class Caching(ServerTest):
     @classmethod

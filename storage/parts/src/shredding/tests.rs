@@ -1,3 +1,5 @@
+//! Which paths a part stores, and that its documents are restored exactly.
+
 use arrow::array::{Array, AsArray, StringViewArray};
 use parquet::basic::Compression;
 use sightline_catalog::TableDef;
