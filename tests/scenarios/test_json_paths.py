@@ -195,7 +195,7 @@ class Shredded(Comparison):
     rows, events = 1100, 0.9
     # The join of the table with itself would take too long.
     queries = [
-        number for number in range(QUERIES if SOAK else len(SHAPES)) if "JOIN t e" not in SHAPES[number % len(SHAPES)]
+        number for number in range(len(SHAPES) * (5 if SOAK else 1)) if "JOIN t e" not in SHAPES[number % len(SHAPES)]
     ]
 
     def test_hot_rows_and_parts(self):
