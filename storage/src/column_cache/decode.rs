@@ -12,8 +12,10 @@ use sightline_types::codec::float::normalize_nans;
 
 use super::chunks::{CHUNK_ROWS, Chunk, Zones, chunks};
 use super::derived::{Derivation, Wanted};
+use super::dictionary::{keep_dictionary, request_dictionaries};
 use super::intern::intern;
 use super::values::Values;
+use crate::catalog::ColumnDef;
 use crate::error::{Error, Result};
 use crate::kv::damaged;
 use crate::table::memory::{detached, held_by};
@@ -70,7 +72,8 @@ pub(super) async fn decode(
         let shredded = ShreddedColumn::find(footer.schema(), position)?;
         let choose = |encoder: &mut Encoder| shredded.as_ref().map_or(Source::Column(position), |s| encoder.narrow(s));
         let sources = encoders.iter_mut().map(choose).collect::<Arc<[_]>>();
-        let mut reader = open_roots(store, part, footer, &Source::list_roots(sources.iter()), CHUNK_ROWS)?;
+        let footer = request_dictionaries(footer, &list_unchanged_texts(column, &sources, &encoders))?;
+        let mut reader = open_roots(store, part, &footer, &Source::list_roots(sources.iter()), CHUNK_ROWS)?;
         let is_derived = shredded.is_some() || wanted.iter().any(|wanted| wanted.derived.is_some());
         let tasks_max = if is_derived { DERIVING_TASKS } else { 1 };
         let mut tasks = VecDeque::new();
@@ -110,6 +113,16 @@ pub(super) async fn decode(
     columns.into_iter().map(|pieces| assemble_column(pieces, &chunks, part)).collect::<Result<_>>().map(Some)
 }
 
+/// The file's columns of text that are cached as they are, and that nothing is computed from.
+fn list_unchanged_texts(column: &ColumnDef, sources: &[Source], encoders: &[Encoder]) -> Vec<usize> {
+    let is_computed =
+        |(source, encoder): &(&Source, &Encoder)| encoder.derivation.is_some() || !matches!(source, Source::Column(_));
+    let computed = Source::list_roots(sources.iter().zip(encoders).filter(is_computed).map(|(source, _)| source));
+    let mut roots = Source::list_roots(sources);
+    roots.retain(|root| column.ty.arrow() == DataType::Utf8View && !computed.contains(root));
+    roots
+}
+
 fn assemble_column(pieces: Vec<Piece>, chunks: &[Chunk], part: &PartMeta) -> Result<Decoded> {
     if !pieces.iter().map(|piece| piece.values.len()).eq(chunks.iter().map(|chunk| chunk.rows)) {
         return Err(damaged(&format!("part {}", part.path)));
@@ -128,13 +141,20 @@ fn decode_row_group(
     let roots = Source::list_roots(sources);
     for batch in row_group {
         let batch = batch?;
-        let read = |source: &Source| converted(&source.read(&roots, batch.columns())?, ty).map(normalize_nans);
+        let read = |source: &Source| match source.read(&roots, batch.columns())? {
+            coded if is_coded(&coded) => Ok(coded),
+            stored => converted(&stored, ty).map(normalize_nans),
+        };
         let inputs = sources.iter().map(read).collect::<Result<Vec<_>>>()?;
         // An array cannot shrink while it has another reference.
         drop(batch);
         encoders.iter_mut().zip(inputs).try_for_each(|(encoder, stored)| encoder.push(stored))?;
     }
     encoders.into_iter().map(Encoder::finish).collect()
+}
+
+fn is_coded(array: &ArrayRef) -> bool {
+    matches!(array.data_type(), DataType::Dictionary(..))
 }
 
 impl Encoder {
@@ -160,7 +180,7 @@ impl Encoder {
 
     fn push(&mut self, stored: ArrayRef) -> Result<()> {
         let array = self.compute(stored)?;
-        if *array.data_type() == DataType::Utf8View {
+        if *array.data_type() == DataType::Utf8View || is_coded(&array) {
             self.texts.push(array);
             return Ok(());
         }
@@ -179,7 +199,8 @@ impl Encoder {
 
     fn finish(mut self) -> Result<Vec<Piece>> {
         let texts = std::mem::take(&mut self.texts);
-        for (values, text) in intern(&texts)?.into_iter().zip(&texts) {
+        let encoded = if texts.first().is_some_and(is_coded) { keep_dictionary(&texts)? } else { intern(&texts)? };
+        for (values, text) in encoded.into_iter().zip(&texts) {
             self.add_piece(values, text.null_count())?;
         }
         Ok(self.pieces)

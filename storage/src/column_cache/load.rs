@@ -2,17 +2,20 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use sightline_macros::boxed;
-use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::timeout;
 
 use super::derived::{DerivedColumn, Wanted};
 use super::{ColumnCache, EncodedColumn};
 use crate::catalog::TableDef;
 use crate::parts::Part;
 
-/// The exclusive right to decode columns of one part. Dropping it gives the right up.
+/// A load waits at most so long for others, which may be much larger or belong to a suspended query.
+const WAIT_MAX: Duration = Duration::from_millis(200);
+
+/// Columns of one part that a scan is about to decode.
 #[derive(Debug)]
 pub struct Load {
     cache: Arc<ColumnCache>,
@@ -20,13 +23,11 @@ pub struct Load {
     derived: Vec<DerivedColumn>,
     part: Arc<Part>,
     positions: Vec<usize>,
-    missing: Vec<usize>,
-    _permit: OwnedSemaphorePermit,
 }
 
 impl ColumnCache {
     /// Claims the columns at these positions of `def` that are not in memory, and counts a use of all. `None`, without a use, if
-    /// none is missing, if they would push out others, or if the part is being decoded already.
+    /// none is missing, or if they would push out others.
     pub fn claim(self: &Arc<Self>, def: &Arc<TableDef>, part: &Arc<Part>, positions: &[usize]) -> Option<Load> {
         self.claim_derived(def, &[], part, positions)
     }
@@ -39,48 +40,42 @@ impl ColumnCache {
         part: &Arc<Part>,
         positions: &[usize],
     ) -> Option<Load> {
-        let missing = part.columns.list_missing(def, derived, positions);
-        if missing.is_empty() || self.limit == 0 || self.is_pressed() {
+        let (cache, def, part) = (self.clone(), def.clone(), part.clone());
+        let load = Load { cache, def, derived: derived.to_vec(), part, positions: positions.to_vec() };
+        if !load.is_due() {
             return None;
         }
-        let now = Instant::now();
-        let known = part.columns.known(&Wanted::list(def, derived, &missing), part.meta.rows, now);
-        if self.over(known.iter().map(|(_, bytes)| bytes).sum()) > 0 {
-            return None;
-        }
-        let _permit = self.loads.clone().try_acquire_owned().ok()?;
-        if !part.columns.begin() {
-            return None;
-        }
-        part.columns.use_all(def, derived, positions, now);
+        load.part.columns.use_all(&load.def, derived, positions, Instant::now());
         self.misses.fetch_add(1, Ordering::Relaxed);
-        Some(Load {
-            cache: self.clone(),
-            def: def.clone(),
-            derived: derived.to_vec(),
-            part: part.clone(),
-            positions: positions.to_vec(),
-            missing,
-            _permit,
-        })
+        Some(load)
     }
 }
 
 impl Load {
-    /// Decodes the missing columns, and returns all that were asked for. `None` if there is no room or the part cannot be read:
-    /// the caller then reads Parquet, which reports any error.
+    /// Decodes the missing columns, and returns all that were asked for. `None` if there is no room, the wait for other loads is
+    /// long, or the part cannot be read: the caller then reads Parquet, which reports any error.
     #[boxed]
     pub async fn run(self) -> Option<Vec<Arc<EncodedColumn>>> {
-        let missing = Wanted::list(&self.def, &self.derived, &self.missing);
-        if let Err(e) = self.cache.decode_columns(&self.part, missing).await {
-            tracing::debug!(part = self.part.meta.path, error = %e, "could not decode columns");
+        let Load { cache, def, derived, part, positions } = &self;
+        let take_turn = async {
+            let decoding = part.columns.decoding.lock().await;
+            // The load before this one may have decoded the same columns.
+            if self.is_due() { Some((decoding, cache.loads.acquire().await.ok()?)) } else { None }
+        };
+        if let Ok(Some(_turn)) = timeout(WAIT_MAX, take_turn).await {
+            cache.decode_missing(def, derived, part, positions).await;
         }
-        self.cache.peek_derived(&self.def, &self.derived, &self.part, &self.positions)
+        cache.peek_derived(def, derived, part, positions)
     }
-}
 
-impl Drop for Load {
-    fn drop(&mut self) {
-        self.part.columns.end();
+    /// Whether columns are missing, and fit without pushing out others.
+    fn is_due(&self) -> bool {
+        let Load { cache, def, derived, part, positions } = self;
+        let missing = Wanted::list(def, derived, &part.columns.list_missing(def, derived, positions));
+        if missing.is_empty() || cache.limit == 0 || cache.is_pressed() {
+            return false;
+        }
+        let known = part.columns.known(&missing, part.meta.rows, Instant::now());
+        cache.over(known.iter().map(|(_, bytes)| bytes).sum()) == 0
     }
 }

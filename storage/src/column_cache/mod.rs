@@ -3,7 +3,7 @@
 //! 1. A scan asks [`ColumnCache::find`] for the columns that it needs of a part. It gets all of them, or reads Parquet.
 //! 2. Each question counts as a use ([`heat`]). Columns that are used again soon, or often, are decoded in the background by
 //!    [`ColumnCache::run`], one after the other (`decode.rs`). A scan that would decode whole columns anyway
-//!    [claims](ColumnCache::claim) them instead, so that they are decoded only once.
+//!    [claims](ColumnCache::claim) them instead, so that they are decoded only once, also when several scans begin together.
 //! 3. They take memory of the node's budget up to a limit of their own, push out those that are used less, and go as soon as a
 //!    statement needs their memory ([`ColumnCache::give_up`]).
 //!
@@ -15,6 +15,7 @@
 pub mod chunks;
 mod decode;
 mod derived;
+mod dictionary;
 mod heat;
 mod hot;
 mod intern;
@@ -82,7 +83,7 @@ pub struct ColumnCache {
     hot: Mutex<HotColumns>,
     wishes: Sender<Wish>,
     /// Limits the loads that run at once, since each holds a decoded row group that is not yet counted.
-    loads: Arc<Semaphore>,
+    loads: Semaphore,
     /// When a statement last needed the memory.
     pressed: Mutex<Option<Instant>>,
     hits: AtomicU64,
@@ -142,13 +143,17 @@ impl EncodedColumn {
 
 /// What is known of a part's columns in memory. All versions of a part share it.
 #[derive(Debug, Default)]
-pub(crate) struct PartColumns(Mutex<Slots>);
+pub(crate) struct PartColumns {
+    slots: Mutex<Slots>,
+    /// Held while some are being decoded.
+    decoding: tokio::sync::Mutex<()>,
+}
 
 #[derive(Debug, Default)]
 struct Slots {
     by_column: BTreeMap<Key, Slot>,
-    /// Some are being decoded, or wait for it.
-    busy: bool,
+    /// The part has a wish that is not yet fulfilled.
+    is_wished: bool,
     /// The part has left the manifest: it is not worth any memory.
     removed: bool,
 }
@@ -188,7 +193,7 @@ impl ColumnCache {
             parts: Mutex::default(),
             hot: Mutex::default(),
             wishes,
-            loads: Arc::new(Semaphore::new(std::thread::available_parallelism().map_or(1, NonZero::get))),
+            loads: Semaphore::new(std::thread::available_parallelism().map_or(1, NonZero::get)),
             pressed: Mutex::default(),
             hits: AtomicU64::new(0),
             misses: AtomicU64::new(0),
@@ -252,7 +257,7 @@ impl ColumnCache {
         part: &Part,
         positions: &[usize],
     ) -> Option<Vec<Arc<EncodedColumn>>> {
-        let slots = part.columns.0.lock();
+        let slots = part.columns.slots.lock();
         positions.iter().map(|position| slots.find(Wanted::find(def, derived, *position)?).cloned()).collect()
     }
 
@@ -263,12 +268,12 @@ impl ColumnCache {
 
     fn wish(&self, wish: Wish) {
         let columns = wish.part.columns.clone();
-        if self.is_pressed() || !columns.begin() {
+        if self.is_pressed() || !columns.begin_wish() {
             return;
         }
         // With a full queue it is wished for again at the next use.
         if self.wishes.try_send(wish).is_err() {
-            columns.end();
+            columns.end_wish();
         }
     }
 
@@ -283,11 +288,22 @@ impl ColumnCache {
             self.hot.lock().sweep(u64::MAX);
             let Ok(wish) = wish else { continue };
             let Some(Wish { def, derived, part, positions }) = wish else { return };
-            if let Err(e) = self.decode_columns(&part, Wanted::list(&def, &derived, &positions)).await {
-                // A query that reads the part says what is wrong with it.
-                tracing::debug!(part = part.meta.path, error = %e, "could not decode columns");
+            // A scan that is loading the part may not be polled for long. The wish comes again at the next use.
+            if let Ok(_decoding) = part.columns.decoding.try_lock() {
+                self.decode_missing(&def, &derived, &part, &positions).await;
             }
-            part.columns.end();
+            part.columns.end_wish();
+        }
+    }
+
+    /// The caller holds the part's `decoding` lock.
+    async fn decode_missing(&self, def: &TableDef, derived: &[DerivedColumn], part: &Part, positions: &[usize]) {
+        let missing = Wanted::list(def, derived, &part.columns.list_missing(def, derived, positions));
+        if !missing.is_empty()
+            && let Err(e) = self.decode_columns(part, missing).await
+        {
+            // A query that reads the part says what is wrong with it.
+            tracing::debug!(part = part.meta.path, error = %e, "could not decode columns");
         }
     }
 
@@ -429,7 +445,7 @@ impl Slots {
 
 impl PartColumns {
     fn use_all(&self, def: &TableDef, derived: &[DerivedColumn], positions: &[usize], now: Instant) -> Found {
-        let mut slots = self.0.lock();
+        let mut slots = self.slots.lock();
         if slots.removed {
             return Found::Not(Vec::new());
         }
@@ -455,7 +471,7 @@ impl PartColumns {
     /// One value, as an array of one row, if the column is in memory. It counts as no use: for single rows alone a whole column
     /// is not worth its memory.
     pub(crate) fn value(&self, column: &ColumnDef, row_groups: &[u64], position: u64) -> Option<ArrayRef> {
-        let decoded = self.0.lock().find(Wanted::of(column))?.clone();
+        let decoded = self.slots.lock().find(Wanted::of(column))?.clone();
         let (chunk, row) = chunks::place(row_groups, position)?;
         let values = decoded.chunks.get(chunk)?;
         (row < values.len()).then(|| values.slice(row, 1))?.to_array().ok()
@@ -463,23 +479,23 @@ impl PartColumns {
 
     /// Those of the positions whose columns are not in memory; none if the part has left the manifest.
     fn list_missing(&self, def: &TableDef, derived: &[DerivedColumn], positions: &[usize]) -> Vec<usize> {
-        let slots = self.0.lock();
+        let slots = self.slots.lock();
         let is_missing = |wanted| !slots.removed && slots.find(wanted).is_none();
         positions.iter().copied().filter(|at| Wanted::find(def, derived, *at).is_some_and(is_missing)).collect()
     }
 
-    /// False if somebody else has begun.
-    fn begin(&self) -> bool {
-        !std::mem::replace(&mut self.0.lock().busy, true)
+    /// False if there is a wish already.
+    fn begin_wish(&self) -> bool {
+        !std::mem::replace(&mut self.slots.lock().is_wished, true)
     }
 
-    fn end(&self) {
-        self.0.lock().busy = false;
+    fn end_wish(&self) {
+        self.slots.lock().is_wished = false;
     }
 
     /// How much columns are used, and about how many bytes each takes.
     fn known(&self, columns: &[Wanted<'_>], rows: u64, now: Instant) -> Vec<(f64, u64)> {
-        let slots = self.0.lock();
+        let slots = self.slots.lock();
         let known = |column: &Wanted<'_>| {
             let width = column.ty().arrow().primitive_width().map_or(VALUE_BYTES, |w| w.min(VALUE_BYTES)) as u64;
             let slot = slots.by_column.get(&column.key());
@@ -490,11 +506,11 @@ impl PartColumns {
     }
 
     fn remember(&self, key: Key, bytes: u64) {
-        self.0.lock().find_or_add(key).bytes = bytes;
+        self.slots.lock().find_or_add(key).bytes = bytes;
     }
 
     fn keep(&self, key: Key, column: Arc<EncodedColumn>) {
-        let mut slots = self.0.lock();
+        let mut slots = self.slots.lock();
         if !slots.removed {
             let slot = slots.find_or_add(key);
             slot.bytes = column.bytes();
@@ -503,14 +519,14 @@ impl PartColumns {
     }
 
     fn forget(&self, key: &Key) {
-        let forgotten = self.0.lock().by_column.get_mut(key).and_then(|slot| slot.column.take());
+        let forgotten = self.slots.lock().by_column.get_mut(key).and_then(|slot| slot.column.take());
         // Freed without the lock.
         drop(forgotten);
     }
 
     /// The part has left the manifest.
     pub(crate) fn remove(&self) {
-        let mut slots = self.0.lock();
+        let mut slots = self.slots.lock();
         slots.removed = true;
         let forgotten = std::mem::take(&mut slots.by_column);
         drop(slots);
@@ -519,13 +535,13 @@ impl PartColumns {
 
     /// Bytes of a column in memory, and of those that are derived from it.
     pub(crate) fn bytes(&self, column: ColumnId) -> u64 {
-        let slots = self.0.lock();
+        let slots = self.slots.lock();
         let own = slots.by_column.range(Key { column, derivation: None }..).take_while(|(key, _)| key.column == column);
         own.filter_map(|(_, slot)| slot.column.as_ref()).map(|c| c.bytes()).sum()
     }
 
     fn candidates(self: &Arc<Self>, now: Instant) -> Vec<Candidate> {
-        let slots = self.0.lock();
+        let slots = self.slots.lock();
         let in_memory =
             slots.by_column.iter().filter_map(|(key, slot)| Some((key.clone(), slot, slot.column.as_ref()?)));
         in_memory

@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
-use arrow::array::{Array, ArrayRef, AsArray, Decimal128Array, Float64Array, Int64Array, RecordBatch, StringViewArray};
-use arrow::datatypes::{Float64Type, Int64Type};
+use arrow::array::{
+    Array, ArrayRef, AsArray, Decimal128Array, Float64Array, Int32Array, Int64Array, RecordBatch, StringArray,
+    StringViewArray,
+};
+use arrow::datatypes::{DataType, Float64Type, Int64Type};
 use object_store::memory::InMemory;
 
 use super::*;
@@ -160,12 +163,72 @@ async fn a_scan_loads_columns_that_fit() {
     let part = part(&store, &def).await;
     let cache = ColumnCache::idle(store, Budget::new(64 << 30), ROWS * 12);
     assert!(cache.claim(&def, &part, &[0, 2]).is_none(), "there is room for one");
-    let load = cache.claim(&def, &part, &[0]).unwrap();
-    assert!(cache.claim(&def, &part, &[2]).is_none(), "the part is being decoded");
-    drop(load);
-    assert_eq!(cache.claim(&def, &part, &[0]).unwrap().run().await.unwrap().len(), 1);
+    let (load, other) = (cache.claim(&def, &part, &[0]).unwrap(), cache.claim(&def, &part, &[2]).unwrap());
+    assert_eq!(load.run().await.unwrap().len(), 1);
+    assert!(other.run().await.is_none(), "the room was taken after its claim");
     assert!(cache.claim(&def, &part, &[0]).is_none() && cache.find(&def, &part, &[0]).is_some());
     assert!(cache.claim(&def, &part, &[2]).is_none(), "it would push out the other");
+}
+
+#[tokio::test]
+async fn scans_that_begin_together_decode_a_column_once() {
+    let (store, def) = (store(), table());
+    let part = part(&store, &def).await;
+    let cache = ColumnCache::idle(store, Budget::new(64 << 30), 1 << 30);
+    let (first, second) = (cache.claim(&def, &part, &[0, 1]).unwrap(), cache.claim(&def, &part, &[1, 2]).unwrap());
+    let (first, second) = (first.run().await, second.run().await);
+    assert!(Arc::ptr_eq(&first.unwrap()[1], &second.unwrap()[0]));
+}
+
+#[tokio::test]
+async fn a_scan_does_not_wait_for_a_load_that_stalls() {
+    let (store, def) = (store(), table());
+    let part = part(&store, &def).await;
+    let cache = ColumnCache::idle(store, Budget::new(64 << 30), 1 << 30);
+    let stalled = part.columns.decoding.lock().await;
+    assert!(cache.claim(&def, &part, &[0]).unwrap().run().await.is_none());
+    drop(stalled);
+    assert!(cache.claim(&def, &part, &[0]).unwrap().run().await.is_some());
+}
+
+#[tokio::test]
+async fn dictionaries_of_parquet_are_kept() {
+    let (store, def) = (store(), table());
+    let rows = 4 * CHUNK_ROWS;
+    // The first and the third chunk have only NULLs.
+    let text = |row: usize| {
+        ((row / CHUNK_ROWS) % 2 == 1 && !row.is_multiple_of(7)).then(|| "长".repeat(row % 9) + &"a".repeat(row % 2))
+    };
+    for texts in [(0..rows).map(text).collect::<StringViewArray>(), StringViewArray::new_null(rows)] {
+        let columns: Vec<ArrayRef> =
+            vec![Arc::new(Int64Array::new_null(rows)), Arc::new(texts.clone()), Arc::new(Float64Array::new_null(rows))];
+        let stored = to_stored(&def, &RecordBatch::try_new(def.arrow_schema(), columns).unwrap()).unwrap();
+        let written = write_parts(&store, TenantId(7), &def, vec![stored], Index(1), Index(1), 0).await.unwrap();
+        let part = Arc::new(Part::new(written.into_iter().next().unwrap().meta));
+        let footer =
+            dictionary::request_dictionaries(&read_footer(&store, &part.meta).await.unwrap(), &[0, 1]).unwrap();
+        let is_coded = |root| matches!(footer.schema().field(root).data_type(), DataType::Dictionary(..));
+        assert!(is_coded(1) && !is_coded(0));
+        let cache = ColumnCache::idle(store.clone(), Budget::new(64 << 30), 1 << 30);
+        let column = cache.claim(&def, &part, &[1]).unwrap().run().await.unwrap().remove(0);
+        for (n, chunk) in column.chunks.iter().enumerate() {
+            let expected = texts.slice(n * CHUNK_ROWS, CHUNK_ROWS);
+            assert!(matches!(chunk, Values::Coded { .. }));
+            assert_eq!(chunk.to_array().unwrap().as_string_view(), &expected);
+            assert_eq!(column.nulls[n], expected.null_count() as u64);
+        }
+    }
+}
+
+#[test]
+fn a_dictionary_with_more_entries_than_codes_is_divided() {
+    let entries: ArrayRef = Arc::new(StringArray::from_iter_values((0..70_000).map(|n| n.to_string())));
+    let chunk = |n: i32| {
+        let keys = Int32Array::from_iter_values((0..CHUNK_ROWS as i32).map(|row| 69_999 - n * 100 - row % 100));
+        Arc::new(DictionaryArray::new(keys, entries.clone())) as ArrayRef
+    };
+    let encoded = dictionary::keep_dictionary(&[chunk(0), chunk(1)]).unwrap();
+    assert_eq!(encoded[1].to_array().unwrap().as_string_view().value(1), "69898");
 }
 
 #[test]

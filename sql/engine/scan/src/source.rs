@@ -14,7 +14,7 @@ use datafusion::datasource::physical_plan::{
 };
 use datafusion::datasource::source::DataSourceExec;
 use datafusion::datasource::table_schema::TableSchema;
-use datafusion::physical_expr::expressions::Column;
+use datafusion::physical_expr::expressions::{Column, DynamicFilterPhysicalExpr};
 use datafusion::physical_expr::projection::ProjectionExprs;
 use datafusion::physical_expr::{EquivalenceProperties, LexOrdering, PhysicalExpr, PhysicalSortExpr};
 use datafusion::physical_plan::filter_pushdown::FilterPushdownPropagation;
@@ -36,6 +36,8 @@ use crate::{Place, SPLIT_COST_MIN, choice, places};
 
 /// A scan decodes a part into the cache only if at most one row in so many is deleted.
 const DELETED_FRACTION: u64 = 4;
+/// A scan of more columns does not decode them all for the rows of a join.
+const NARROW_COLUMNS_MAX: usize = 16;
 
 /// Reads hot chunks and parts with decoded columns from memory, other parts by Parquet.
 #[derive(Clone, Debug)]
@@ -158,7 +160,7 @@ impl HybridSource {
         let Some(PartExtension(part)) = file.extension::<PartExtension>() else { return false };
         let is_selective = |predicate| {
             let schema = self.table_schema().table_schema();
-            self.inner.table_parquet_options().global.pushdown_filters
+            self.filters_early(&predicate)
                 || file
                     .statistics
                     .as_ref()
@@ -168,6 +170,18 @@ impl HybridSource {
             && part.rows() >= self.batch_size as u64
             && part.deleted_rows() * DELETED_FRACTION <= part.meta.rows
             && !self.filter().is_some_and(is_selective)
+    }
+
+    /// Whether filtering while decoding saves much. The rows that pass a join's filter usually lie in all pages, so a scan of few
+    /// columns gains little from it.
+    fn filters_early(&self, predicate: &Arc<dyn PhysicalExpr>) -> bool {
+        let is_narrow = self.projection().is_some_and(|output| output.column_indices().len() <= NARROW_COLUMNS_MAX);
+        let mut conjuncts = split_conjuncts(std::slice::from_ref(predicate));
+        conjuncts.retain(|conjunct| !conjunct.is::<DynamicFilterPhysicalExpr>());
+        self.inner.table_parquet_options().global.pushdown_filters
+            && (!is_narrow
+                || self.demand().is_ranked
+                || choice::filters_while_decoding(&conjuncts, self.projection(), self.table_schema().table_schema()))
     }
 
     /// Whether paths are extracted from whole hot chunks and cached. After a lookup, extracting them from the rows that are
