@@ -5,6 +5,7 @@
 //!
 //! - With few groups, the table never fills, and nothing is flushed before the end.
 //! - With nearly unique keys, lookups find nothing. Rows bypass the table, which is tried again from time to time.
+//! - If most repeats are adjacent or share a dictionary, lookups find little more. Tables then go without an index.
 //! - With many groups that recur at long distances, chunks would repeat the same keys without end. A sample of the
 //!   hashes detects that, and the table is allowed to grow beyond the cache.
 //!
@@ -26,6 +27,7 @@ use super::exec::Run;
 use super::grouping::Input;
 use super::table::Table;
 use crate::build_batch;
+use crate::keys::Backoff;
 use crate::keys::coded::Keys;
 use crate::keys::column::Column;
 use crate::keys::hashed::hash_rows;
@@ -47,6 +49,11 @@ const REDUCTION_MIN: usize = 2;
 const UNIQUE_FRACTION: usize = 16;
 /// Then this many times its rows bypass it, before it is tried again.
 const BYPASS_FACTOR: usize = 32;
+/// Tables without an index are tried after one that has read fewer rows than this for each group.
+const UNINDEXED_REDUCTION_MAX: f64 = 16.0;
+/// They stay while they leave at most this many times the groups, and read at least this many rows for each.
+const UNINDEXED_GROUPS_FACTOR: f64 = 1.5;
+const UNINDEXED_REDUCTION_MIN: f64 = 1.25;
 /// One key in this many is sampled, to estimate the number of groups.
 const SAMPLE_RATE: u64 = 1024;
 /// With this many batches of rows in chunks, and this many for each group, the table grows to hold all groups.
@@ -59,6 +66,14 @@ struct Pending {
     /// The state columns of each batch.
     states: Vec<Vec<ArrayRef>>,
     state_bytes: usize,
+}
+
+/// A time in which tables have no index.
+#[derive(Clone, Copy)]
+struct Unindexed {
+    /// The rows for each group of the last table that had one.
+    indexed_reduction: f64,
+    rows_left: usize,
 }
 
 /// Appends a batch to a file, or finishes the file if there is none.
@@ -81,6 +96,9 @@ pub(crate) struct Collector {
     /// How many more rows bypass the table.
     bypass_rows: usize,
     pending: Pending,
+    /// Changes only while the table is empty.
+    unindexed: Option<Unindexed>,
+    unindexed_trials: Backoff,
     chunks: Vec<Chunk>,
     chunk_bytes: usize,
     /// The rows of all chunks so far, and a sample of their hashes.
@@ -105,6 +123,8 @@ impl Collector {
             groups_max: TABLE_BATCHES * run.batch_rows,
             bypass_rows: 0,
             pending: Pending { keys, states: Vec::new(), state_bytes: 0 },
+            unindexed: None,
+            unindexed_trials: Backoff::default(),
             chunks: Vec::new(),
             chunk_bytes: 0,
             flushed_rows: 0,
@@ -137,14 +157,16 @@ impl Collector {
         self.add(&take_arrays(keys, &selected, None)?, &inputs, selected.len())
     }
 
-    fn choose_groups(&mut self) {
+    fn choose_groups(&mut self) -> Result<()> {
         // Groups from a file may come after others have been emitted. An array is faster than the test would be.
         let is_open = self.depth == 0 && self.run.chosen.get().is_none() && !self.table.keys().is_dense();
+        let (layout, known) = (&self.run.grouping.layout, self.table.keys().stored());
         if let Some(wanted) = self.run.wanted.limit.filter(|_| is_open)
-            && let Some(chosen) = ChosenGroups::choose(self.table.keys().stored(), wanted, self.run.batch_rows)
+            && let Some(chosen) = ChosenGroups::choose(layout, known, wanted, self.run.batch_rows)?
         {
             self.run.chosen.get_or_init(|| chosen);
         }
+        Ok(())
     }
 
     fn add(&mut self, keys: &[ArrayRef], inputs: &[Input], rows: usize) -> Result<()> {
@@ -154,13 +176,17 @@ impl Collector {
             return self.reserve();
         }
         debug_assert!(self.pending.states.is_empty(), "pending rows are flushed when a bypass ends");
+        if let Some(unindexed) = self.unindexed {
+            self.append(unindexed, &keys, inputs, rows)?;
+            return self.reserve();
+        }
         if !self.table.add(&keys, inputs, rows, self.groups_max / 4)? {
             self.flush_table()?;
             // The keys have outgrown the table's array, and no row was added. A new table can choose new ranges.
             let is_added = self.table.add(&keys, inputs, rows, usize::MAX)?;
             debug_assert!(is_added, "a table without a flush threshold takes every batch");
         }
-        self.choose_groups();
+        self.choose_groups()?;
         let groups = self.table.group_count();
         let rows_read = self.table.rows_read();
         let is_nearly_unique = groups >= self.groups_max / 4 && rows_read < groups + groups / UNIQUE_FRACTION;
@@ -168,17 +194,43 @@ impl Collector {
         if (groups >= self.groups_max || is_nearly_unique) && !self.table.keys().is_dense() {
             // Without a groups accumulator, turning a row into a state would create an accumulator for that row.
             let may_bypass = self.run.grouping.aggregates.iter().all(|a| a.function.groups_accumulator_supported());
-            if may_bypass && rows_read < REDUCTION_MIN * groups {
+            let indexed_reduction = rows_read as f64 / groups as f64;
+            if may_bypass
+                && (UNINDEXED_REDUCTION_MIN..UNINDEXED_REDUCTION_MAX).contains(&indexed_reduction)
+                && self.unindexed_trials.is_due()
+            {
+                self.unindexed = Some(Unindexed { indexed_reduction, rows_left: BYPASS_FACTOR * rows_read });
+            } else if may_bypass && rows_read < REDUCTION_MIN * groups {
                 self.bypass_rows = BYPASS_FACTOR * rows_read;
             }
             let text_bytes = self.table.keys().text_bytes();
             self.flush_table()?;
-            if self.bypass_rows == 0 {
+            if self.bypass_rows == 0 && self.unindexed.is_none() {
                 // The next table will probably be as large, so this saves rehashing it as it grows.
                 self.table.keys().reserve(groups, text_bytes);
             }
         }
         self.reserve()
+    }
+
+    fn append(&mut self, unindexed: Unindexed, keys: &Keys, inputs: &[Input], rows: usize) -> Result<()> {
+        debug_assert!(!self.is_whole(), "a table without an index is never the result");
+        self.table.append(keys, inputs, rows)?;
+        let (groups, rows_read) = (self.table.group_count(), self.table.rows_read());
+        if groups < PENDING_BATCHES * self.run.batch_rows && self.table.keys().stored().used_bytes() < PENDING_BYTES {
+            return Ok(());
+        }
+        let rows_left = unindexed.rows_left.saturating_sub(rows_read);
+        let needed = (unindexed.indexed_reduction / UNINDEXED_GROUPS_FACTOR).max(UNINDEXED_REDUCTION_MIN);
+        let has_paid = rows_read as f64 >= needed * groups as f64;
+        self.unindexed = (has_paid && rows_left > 0).then_some(Unindexed { rows_left, ..unindexed });
+        if !has_paid {
+            self.unindexed_trials.pause();
+            if unindexed.indexed_reduction < REDUCTION_MIN as f64 {
+                self.bypass_rows = rows_left;
+            }
+        }
+        self.flush_table()
     }
 
     fn bypass(&mut self, columns: &[Column], inputs: &[Input], rows: usize) -> Result<()> {
@@ -231,7 +283,7 @@ impl Collector {
         // Otherwise memory would grow with the rows, however few groups they have.
         let groups = self.sample.len() * SAMPLE_RATE as usize;
         if self.flushed_rows >= (GROWTH_BATCHES * self.run.batch_rows).max(GROWTH_REPEATS * groups) {
-            (self.groups_max, self.bypass_rows) = (self.groups_max.max(2 * groups), 0);
+            (self.groups_max, self.bypass_rows, self.unindexed) = (self.groups_max.max(2 * groups), 0, None);
         }
         Ok(())
     }

@@ -10,7 +10,8 @@ use arrow::datatypes::{ArrowNativeType, DataType, FieldRef, Int64Type};
 use datafusion::common::Result;
 use sightline_functions::simd::vectorized;
 
-use crate::keys::column::{Column, build_array, reinterpret, with_integers};
+use crate::keys::changes::find_changes;
+use crate::keys::column::{Column, build_array, reinterpret};
 
 /// Values are combined in this many independent lanes.
 const LANES: usize = 8;
@@ -23,19 +24,7 @@ pub(crate) struct Runs {
 impl Runs {
     /// None if the runs are shorter than `length_min` on average. Equal keys may be split into several runs.
     pub(crate) fn find(columns: &[Column], rows: usize, length_min: usize) -> Option<Runs> {
-        let mut changes = vec![0_u8; rows.saturating_sub(1)];
-        for column in columns {
-            with_integers!(&column.values, values => mark_changes(&mut changes, values, |a, b| a != b), {
-                // Strings are compared by their views. Equal strings with different views merely start a new run.
-                mark_changes(&mut changes, column.pairs(), |a, b| (a[0] ^ b[0]) | (a[1] ^ b[1]) != 0);
-            });
-            // The value under a NULL is arbitrary and may equal its neighbour, so a change of validity ends a run.
-            for (start, end) in column.nulls.iter().flat_map(|nulls| nulls.valid_slices()) {
-                for row in [start, end].into_iter().filter(|row| (1..rows).contains(row)) {
-                    changes[row - 1] = 1;
-                }
-            }
-        }
+        let changes = find_changes(columns, rows);
         let count = 1 + changes.iter().map(|change| u32::from(*change)).sum::<u32>() as usize;
         if count * length_min > rows {
             return None;
@@ -146,15 +135,4 @@ impl Runs {
         );
         Buffer::from_vec(results)
     }
-}
-
-fn mark_changes<T>(changes: &mut [u8], values: &[T], differ: impl Fn(&T, &T) -> bool) {
-    vectorized(
-        #[inline(always)]
-        || {
-            for ((change, previous), value) in changes.iter_mut().zip(values).zip(values.get(1..).unwrap_or_default()) {
-                *change |= u8::from(differ(previous, value));
-            }
-        },
-    );
 }

@@ -100,15 +100,18 @@ impl Table {
                 Some(runs) => expanded.get_or_insert_with(|| runs.expand(&self.groups)),
                 None => &self.groups,
             };
-            match input {
-                Input::Rows(arguments, filter) => {
-                    accumulator.update_batch(arguments, groups, filter.as_ref(), count)?
-                }
-                Input::States(states) => accumulator.merge_batch(states, groups, count)?,
-            }
+            update_groups(accumulator.as_mut(), input, groups, count)?;
         }
         self.rows_read += rows;
         Ok(true)
+    }
+
+    /// Adds rows without an index: see [`KeyTable::append`]. Such a table can only be flushed.
+    pub(crate) fn append(&mut self, keys: &Keys, inputs: &[Input], rows: usize) -> Result<()> {
+        self.keys.append(keys, rows, &mut self.groups)?;
+        self.rows_read += rows;
+        let mut updates = self.accumulators.iter_mut().zip(inputs);
+        updates.try_for_each(|(target, input)| update_groups(target.as_mut(), input, &self.groups, self.keys.len()))
     }
 
     /// Returns whether the subtotals have taken the batch.
@@ -172,5 +175,12 @@ impl Table {
             }
         }
         Ok((keys, columns))
+    }
+}
+
+fn update_groups(accumulator: &mut dyn GroupsAccumulator, input: &Input, groups: &[usize], count: usize) -> Result<()> {
+    match input {
+        Input::Rows(arguments, filter) => accumulator.update_batch(arguments, groups, filter.as_ref(), count),
+        Input::States(states) => accumulator.merge_batch(states, groups, count),
     }
 }

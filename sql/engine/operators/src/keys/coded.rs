@@ -91,6 +91,25 @@ impl CodeIndex {
         missing
     }
 
+    /// As [`DenseIndex::intern`], but a key gets a new group with each dictionary.
+    pub(super) fn intern(
+        &mut self,
+        keys: &Keys,
+        rows: usize,
+        group_count: usize,
+        groups: &mut Vec<usize>,
+    ) -> Option<Vec<u32>> {
+        if !keys.is_coded() {
+            return None;
+        }
+        if self.has_dictionaries_of(keys)
+            && let Some(new_rows) = self.array.intern(&keys.columns, rows, group_count, groups)
+        {
+            return Some(new_rows);
+        }
+        self.restart(keys).then(|| self.array.intern(&keys.columns, rows, group_count, groups))?
+    }
+
     /// Compares addresses. That is safe because `self` keeps its dictionaries alive, so no other can have their
     /// address.
     fn has_dictionaries_of(&self, keys: &Keys) -> bool {

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use super::rows::KeyRows;
 
-const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
+pub(crate) const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 const EMPTY: u32 = 0;
 /// The result for a key that is not there.
 pub(crate) const MISSING: u32 = u32::MAX;

@@ -9,11 +9,14 @@
 //!    with few values to such integers.
 //! 3. `hashed`: a hash index, for any keys. A table that has moved to it never returns to the array.
 //!
+//! A table that is only [appended](KeyTable::append) to has no index, and may store a key several times.
+//!
 //! `column` reduces Arrow's types to the few physical forms that these read. `ranked` is a read-only index for joins.
 //!
 //! Keys are equal if their bits are, except that -0 equals 0. NULL is a key like any other. Nothing here reserves
 //! memory: the caller accounts for `size`.
 
+pub(crate) mod changes;
 pub(crate) mod coded;
 pub(crate) mod column;
 mod dense;
@@ -28,6 +31,7 @@ use std::sync::Arc;
 use arrow::array::MAX_INLINE_VIEW_LEN;
 use datafusion::common::Result;
 
+use self::changes::number_runs;
 use self::coded::{CodeIndex, Keys};
 use self::column::{Column, take_rows};
 use self::dense::DenseIndex;
@@ -161,6 +165,16 @@ impl KeyTable {
             groups[row as usize] = group;
         }
         Ok(true)
+    }
+
+    /// Sets the group of each row without looking up its key. Rows share a group if they have the same dictionary codes, or else
+    /// if they are adjacent and equal. No key may be interned in the same table.
+    pub(crate) fn append(&mut self, keys: &Keys, rows: usize, groups: &mut Vec<usize>) -> Result<()> {
+        self.dense = None;
+        let count = self.len();
+        let new_rows = self.codes.intern(keys, rows, count, groups);
+        let new_rows = new_rows.unwrap_or_else(|| number_runs(&keys.columns, rows, count, groups));
+        self.layout.encode(&keys.expand(Some(&new_rows))?, new_rows.len(), &mut self.stored)
     }
 
     /// The bytes of the long strings.

@@ -272,6 +272,7 @@ impl Layout {
         Ok(columns)
     }
 
+    #[expect(unsafe_code, reason = "checking the UTF-8 of keys again takes a tenth of a GROUP BY of text")]
     fn decode_text(&self, key: &Key, source: &KeyRows, rows: &[u32], consumed: &mut [usize]) -> Result<ArrayRef> {
         let words = |row: u32| &source.words[row as usize * self.width + key.value.word..][..2];
         let lengths = rows.iter().map(|row| words(*row)[0] as u32).filter(|length| *length > MAX_INLINE_VIEW_LEN);
@@ -295,7 +296,11 @@ impl Layout {
         let buffers = if bytes.is_empty() { Vec::new() } else { vec![Buffer::from_vec(bytes)] };
         let array = BinaryViewArray::try_new(views.into(), buffers, nulls)?;
         let array: ArrayRef = match key.data_type {
-            DataType::Utf8 | DataType::Utf8View => Arc::new(array.to_string_view()?),
+            DataType::Utf8 | DataType::Utf8View => {
+                debug_assert!(array.clone().to_string_view().is_ok(), "the keys of a column of text are UTF-8");
+                // SAFETY: each value is a copy of a whole string that `encode` was given for this key, which is text.
+                Arc::new(unsafe { array.to_string_view_unchecked() })
+            }
             _ => Arc::new(array),
         };
         Ok(cast(&array, &key.data_type)?)

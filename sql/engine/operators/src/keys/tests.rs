@@ -3,10 +3,13 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use arrow::array::{ArrayRef, AsArray, DictionaryArray, StringViewArray, UInt16Array};
+use arrow::datatypes::{DataType, Field};
 use arrow::row::{RowConverter, SortField};
 use proptest::prelude::*;
 
 use super::KeyTable;
+use super::coded::Keys;
 use super::column::Column;
 use super::rows::Layout;
 use crate::strategies::generate_batch;
@@ -36,4 +39,34 @@ proptest! {
         prop_assert_eq!(&found, &expected);
         prop_assert_eq!(layout.decode(&table.into_rows(), &found)?, batch.columns());
     }
+
+    #[test]
+    fn appended_rows_have_the_keys_of_their_groups(batch in generate_batch(), size in 1..200_usize) {
+        let layout = Arc::new(Layout::new(batch.schema().fields()).unwrap());
+        let (mut table, mut found, mut groups) = (KeyTable::new(layout.clone(), 0), Vec::new(), Vec::new());
+        for start in (0..batch.num_rows()).step_by(size) {
+            let piece = batch.slice(start, size.min(batch.num_rows() - start));
+            table.append(&Keys::new(piece.columns())?, piece.num_rows(), &mut groups)?;
+            found.extend(groups.iter().map(|group| *group as u32));
+        }
+        prop_assert_eq!(layout.decode(&table.into_rows(), &found)?, batch.columns());
+    }
+}
+
+#[test]
+fn appended_codes_share_a_group_while_their_dictionary_stays() {
+    let layout = Arc::new(Layout::new(&[Arc::new(Field::new("", DataType::Utf8View, true))]).unwrap());
+    let first: ArrayRef = Arc::new(StringViewArray::from(vec![Some("a text beyond twelve bytes"), None, Some("b")]));
+    let second: ArrayRef = Arc::new(StringViewArray::from(vec!["b", "c"]));
+    let (mut table, mut groups) = (KeyTable::new(layout.clone(), 0), Vec::new());
+    for (dictionary, codes, expected) in
+        [(&first, [2, 0, 2], [0, 1, 0]), (&first, [1, 0, 1], [2, 1, 2]), (&second, [0, 1, 0], [3, 4, 3])]
+    {
+        let coded = Arc::new(DictionaryArray::new(UInt16Array::from(codes.to_vec()), dictionary.clone()));
+        table.append(&Keys::new(&[coded]).unwrap(), 3, &mut groups).unwrap();
+        assert_eq!(groups, expected);
+    }
+    let keys = layout.decode(&table.into_rows(), &[0, 1, 2, 3, 4]).unwrap();
+    let expected = [Some("b"), Some("a text beyond twelve bytes"), None, Some("b"), Some("c")];
+    assert!(keys[0].as_string_view().iter().eq(expected));
 }
