@@ -8,6 +8,7 @@ use datafusion_expr::ColumnarValue;
 
 use crate::aggregate::size::{copied_bytes, shared_bytes};
 use crate::check_batch;
+use crate::interrupt::check_stop;
 
 /// The most bytes of expanded constants for one call, unless a single row needs more.
 const EXPANDED_BYTES_MAX: usize = 4 << 20;
@@ -21,6 +22,7 @@ pub fn call_with_arrays(
     rows: usize,
     function: &dyn Fn(Vec<ArrayRef>, usize) -> Result<ArrayRef>,
 ) -> Result<ArrayRef> {
+    check_stop()?;
     let step = (EXPANDED_BYTES_MAX / args.iter().map(constant_bytes).sum::<usize>().max(1)).max(1);
     if rows <= step {
         return function(args.iter().map(|arg| arg.to_array(rows)).collect::<Result<_>>()?, rows);
@@ -32,6 +34,7 @@ pub fn call_with_arrays(
     let expanded = args.iter().map(expand).collect::<Result<Vec<_>>>()?;
     let (mut results, mut bytes) = (Vec::new(), 0);
     for start in (0..rows).step_by(step) {
+        check_stop()?;
         let count = step.min(rows - start);
         let slice = |(arg, array): (&ColumnarValue, &ArrayRef)| match arg {
             ColumnarValue::Scalar(_) => array.slice(0, count),

@@ -13,6 +13,7 @@ pub mod contrib;
 pub mod error;
 mod explicit;
 pub mod input;
+pub mod interrupt;
 pub mod json;
 mod last_parsed;
 pub mod math;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, StringViewBuilder};
 use datafusion_common::Result;
 
+use crate::interrupt::check_row;
 use crate::udf::{Call, check_batch};
 
 impl Call {
@@ -19,6 +20,7 @@ impl Call {
     pub(crate) fn map_str<T: AsRef<str>>(&self, mut f: impl FnMut(usize) -> Result<Option<T>>) -> Result<ArrayRef> {
         let mut output = TextOutput::new(self.rows);
         for row in 0..self.rows {
+            check_row(row)?;
             let text = if self.has_null(row) { None } else { f(row)? };
             output.push(text.as_ref().map(T::as_ref))?;
         }
@@ -29,6 +31,7 @@ impl Call {
     pub(crate) fn write_text(&self, mut f: impl FnMut(usize, &mut String) -> Result<()>) -> Result<ArrayRef> {
         let (mut output, mut buffer) = (TextOutput::new(self.rows), String::new());
         for row in 0..self.rows {
+            check_row(row)?;
             if self.has_null(row) {
                 output.push(None)?;
                 continue;

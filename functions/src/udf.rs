@@ -20,6 +20,7 @@ use sightline_types::function_error::FunctionError;
 use sightline_types::zone::Zone;
 
 use crate::Documentation;
+use crate::interrupt::check_row;
 use crate::numeric::{NUMERIC, left_open};
 
 /// A type of an argument or of a result.
@@ -279,7 +280,11 @@ impl Call {
 
     /// One boolean a row; NULL where an argument is.
     pub(crate) fn map_bool(&self, f: impl Fn(usize) -> Result<bool>) -> Result<ArrayRef> {
-        let values = (0..self.rows).map(|row| Ok(!self.has_null(row) && f(row)?)).collect::<Result<Vec<_>>>()?;
+        let compute = |row| {
+            check_row(row)?;
+            Ok(!self.has_null(row) && f(row)?)
+        };
+        let values = (0..self.rows).map(compute).collect::<Result<Vec<_>>>()?;
         Ok(Arc::new(BooleanArray::new(values.into(), self.nulls.clone())))
     }
 
@@ -296,6 +301,7 @@ impl Call {
         let mut builder = BinaryBuilder::with_capacity(self.rows, 0);
         let mut bytes = 0;
         for row in 0..self.rows {
+            check_row(row)?;
             if self.has_null(row) {
                 builder.append_null();
                 continue;
@@ -315,6 +321,7 @@ impl Call {
     ) -> Result<PrimitiveArray<T>> {
         let (mut values, mut nulls) = (Vec::with_capacity(self.rows), NullBufferBuilder::new(self.rows));
         for row in 0..self.rows {
+            check_row(row)?;
             let value = if self.has_null(row) { None } else { f(row)? };
             values.push(value.unwrap_or_default());
             nulls.append(value.is_some());

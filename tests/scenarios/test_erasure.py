@@ -10,6 +10,7 @@ from pathlib import Path
 
 import campaigns
 import psycopg
+import pyarrow.parquet
 from bucket import Bucket
 from cluster import Cluster, ClusterTest, wait_until
 from databases import Postgres
@@ -55,6 +56,23 @@ class OwnServerTest(unittest.TestCase):
 
 
 class Files(OwnServerTest):
+    def test_the_marker_leaves_the_paths_of_documents(self):
+        server = self.start_server()
+        db = self.connect(server)
+        db.run(f"""CREATE TABLE customers (id int PRIMARY KEY, doc jsonb); CREATE ENTITY customer ON customers KEY (id);
+            INSERT INTO customers SELECT i, jsonb_build_object('kind', 'k' || i % 3, 'pad', md5(i::text),
+                'name', CASE i WHEN 42 THEN '{ERASED}' ELSE 'n' || i END) FROM generate_series(1, 6000) i""")
+        db.run("OPTIMIZE TABLE customers")
+        by_path = f"SELECT count(*) FROM customers WHERE doc->>'name' = '{ERASED}'"
+        digest = "SELECT md5(string_agg(doc::text, '' ORDER BY id)) FROM customers WHERE id <> 42"
+        self.assertEqual(db.run(by_path), "1")
+        fields = [field for part in Path(server.data).rglob("*.parquet") for field in pyarrow.parquet.read_schema(part)]
+        self.assertTrue(any(b"sightline.path" in (field.metadata or {}) for field in fields), "paths are stored")
+        others = db.run(digest)
+        db.run(ERASE)
+        wait_done(db, 90)
+        self.assertEqual((db.run(by_path), db.run(digest), find_in_folder(server.data)), ("0", others, []))
+
     def test_the_marker_leaves_the_history_and_every_file(self):
         server = self.start_server(log_min_duration_statement="1h")
         db = self.connect(server)

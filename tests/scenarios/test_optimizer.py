@@ -80,6 +80,13 @@ class Plans(ServerTest):
         query = "SELECT kind, sum(amount), count(*) FROM sales JOIN items ON item = item_id GROUP BY 1"
         self.assertEqual(self.count_rows(query, "HashJoinExec"), 200)
 
+    def test_arithmetic_that_cannot_overflow_is_aggregated_before_a_join(self):
+        self.db.run("ALTER TABLE sales ALTER amount TYPE numeric(9, 2), ALTER day TYPE numeric(9, 2)")
+        query = (
+            "SELECT kind, sum(day - amount), sum((day + amount) / 2) FROM sales JOIN items ON item = item_id GROUP BY 1"
+        )
+        self.assertEqual(self.count_rows(query, "HashJoinExec"), 200)
+
     def test_an_equality_in_each_branch_is_a_key(self):
         either = "(item = item_id AND amount = 1) OR (item = item_id AND day = 1001)"
         self.assertTrue(self.list_join_keys(f"SELECT id FROM sales, items WHERE {either}"))

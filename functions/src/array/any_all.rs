@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, Datum, UInt32Array};
 use arrow::compute::kernels::cmp;
-use arrow::compute::kernels::comparison::{ilike, like, nilike, nlike};
+use arrow::compute::kernels::comparison::like;
 use arrow::compute::{cast, not, take};
 use arrow::datatypes::{DataType, Field, Float32Type, Float64Type};
 use datafusion_common::{Result, ScalarValue};
@@ -20,7 +20,7 @@ use super::matching::match_list;
 use super::polymorphic::{base, common, item, list_of, unknown, with_base};
 use crate::comparable::{comparable_values, is_plain};
 use crate::numeric::{NUMERIC, fits_one_decimal, left_open};
-use crate::text::{matches_bytes, regex_matches};
+use crate::text::{match_texts, matches_bytes, regex_matches};
 use crate::udf::shown;
 
 /// A comparison that goes over an array.
@@ -78,13 +78,17 @@ impl Comparison {
             Greater => cmp::gt(left, right)?,
             GreaterEq => cmp::gt_eq(left, right)?,
             Like | NotLike if is_bytes => negate_if(self == NotLike, like_bytes(left, &expand_right()?)?)?,
-            Like => like(left, right)?,
-            ILike => ilike(left, right)?,
-            NotLike => nlike(left, right)?,
-            NotILike => nilike(left, right)?,
+            Like | NotLike if right.get().1 => negate_if(self == NotLike, like(left, right)?)?,
+            Like | NotLike => negate_if(self == NotLike, like_texts(left, &expand_right()?, false)?)?,
+            ILike | NotILike => negate_if(self == NotILike, like_texts(left, &expand_right()?, true)?)?,
             Regex { insensitive, negated } => negate_if(negated, regex_matches(left, &expand_right()?, insensitive)?)?,
         })
     }
+}
+
+fn like_texts(values: &ArrayRef, patterns: &ArrayRef, ignores_case: bool) -> Result<BooleanArray> {
+    let (values, patterns) = (cast(values, &DataType::Utf8View)?, cast(patterns, &DataType::Utf8View)?);
+    match_texts(values.as_string_view(), patterns.as_string_view(), ignores_case)
 }
 
 fn like_bytes(values: &ArrayRef, patterns: &ArrayRef) -> Result<BooleanArray> {

@@ -13,6 +13,7 @@ use sightline_types::function_error::FunctionError;
 use super::elements::{Elements, comparator, offset};
 use super::polymorphic::{ArrayFunction, base, list_and_element, lists};
 use crate::error::refuse;
+use crate::interrupt::check_row;
 use crate::udf::Call;
 
 pub(super) const APPEND: ArrayFunction = ArrayFunction {
@@ -101,6 +102,7 @@ fn with_element(call: &Call, list_at: usize, element_at: usize, front: bool) -> 
     let mut values = MutableArrayData::new(vec![&lists, &added], true, lists.len() + call.rows);
     let mut offsets = vec![0];
     for row in 0..call.rows {
+        check_row(row)?;
         if front {
             values.try_extend(1, row, row + 1)?;
         }
@@ -186,6 +188,7 @@ fn remove(call: &Call) -> Result<ArrayRef> {
     let equal = equals(&elements.values, &call.args[1])?;
     let (mut offsets, mut kept) = (vec![0], Vec::new());
     for row in 0..call.rows {
+        check_row(row)?;
         kept.extend(elements.range(row).filter(|at| !equal(*at, row)).filter_map(|at| u32::try_from(at).ok()));
         offsets.push(offset(kept.len()));
     }
@@ -199,6 +202,7 @@ fn replace(call: &Call) -> Result<ArrayRef> {
     let mut values = MutableArrayData::new(vec![&old, &new], true, old.len());
     let mut copied = 0;
     for row in 0..call.rows {
+        check_row(row)?;
         for at in elements.range(row) {
             if equal(at, row) {
                 values.try_extend(0, copied, at)?;
@@ -218,6 +222,7 @@ fn trim(call: &Call) -> Result<ArrayRef> {
     let mut values = MutableArrayData::new(vec![&items], true, items.len());
     let mut offsets = vec![0];
     for row in 0..call.rows {
+        check_row(row)?;
         if !call.has_null(row) {
             let (length, n) = (array.value_length(row), counts.value(row));
             if n < 0 || n > length {

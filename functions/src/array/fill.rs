@@ -13,6 +13,7 @@ use sightline_types::function_error::FunctionError;
 use super::elements::offset;
 use super::polymorphic::{ArrayFunction, item, list_of};
 use crate::error::refuse;
+use crate::interrupt::check_row;
 use crate::udf::{Call, check_batch};
 
 pub(super) const FILL: ArrayFunction = function("array_fill", |types| nested(types, 1), |call| fill(call, 1));
@@ -105,6 +106,7 @@ fn fill(call: &Call, dimensions: usize) -> Result<ArrayRef> {
     let mut offsets = vec![vec![0]; dimensions];
     let mut indices = Vec::new();
     for row in 0..call.rows {
+        check_row(row)?;
         let lengths = lengths(call, row, dimensions)?;
         let Some((last, outer)) = lengths.split_last() else {
             let end = offsets[0][offsets[0].len() - 1];

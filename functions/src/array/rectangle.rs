@@ -8,6 +8,7 @@ use datafusion_common::Result;
 use super::elements::Elements;
 use super::polymorphic::ArrayFunction;
 use crate::error::refuse;
+use crate::interrupt::check_row;
 use crate::udf::Call;
 
 pub(super) const FUNCTION: ArrayFunction = ArrayFunction {
@@ -25,6 +26,7 @@ pub(super) const FUNCTION: ArrayFunction = ArrayFunction {
 fn check(call: &Call) -> Result<ArrayRef> {
     let elements = Elements::new(&call.args[0])?;
     for row in 0..call.rows {
+        check_row(row)?;
         let shape = elements.shape(row);
         let mut lists = row..row + 1;
         for dimension in 0..elements.dimensions() {

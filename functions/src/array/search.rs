@@ -14,6 +14,7 @@ use super::change::equals;
 use super::elements::{Elements, comparator};
 use super::polymorphic::{ArrayFunction, base, list_and_element, list_of, lists};
 use crate::error::refuse;
+use crate::interrupt::check_row;
 use crate::numeric::NUMERIC;
 use crate::udf::{Call, shown};
 
@@ -138,6 +139,7 @@ fn positions(call: &Call) -> Result<ArrayRef> {
     let equal = equals(&elements.values, &call.args[1])?;
     let mut out = ListBuilder::new(Int32Builder::new());
     for row in 0..call.rows {
+        check_row(row)?;
         let found = elements.range(row).enumerate().filter(|(_, at)| equal(*at, row));
         found.for_each(|(n, _)| out.values().append_value(subscript(n)));
         out.append(!elements.is_null(row));

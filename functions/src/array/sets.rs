@@ -7,6 +7,7 @@ use arrow::datatypes::Int32Type;
 use datafusion_common::Result;
 
 use super::bounds::shape;
+use crate::interrupt::check_row;
 use crate::udf::{Call, Form, Function, Returns, Type};
 
 pub(super) const GENERATE_SUBSCRIPTS: Function = Function::new(
@@ -31,6 +32,7 @@ pub(super) const GENERATE_SUBSCRIPTS: Function = Function::new(
 fn subscripts(call: &Call) -> Result<ArrayRef> {
     let mut lists = ListBuilder::new(Int32Builder::new());
     for row in 0..call.rows {
+        check_row(row)?;
         if !call.has_null(row) {
             let dimension =
                 usize::try_from(call.primitive::<Int32Type>(1).value(row)).ok().and_then(|d| d.checked_sub(1));

@@ -14,6 +14,7 @@ use datafusion_common::{Result, internal_err};
 use super::elements::{Elements, offset};
 use super::polymorphic::{ArrayFunction, item};
 use crate::comparable::{is_plain, ordered_bytes};
+use crate::interrupt::check_row;
 use crate::udf::Call;
 
 pub(super) const FUNCTION: ArrayFunction = ArrayFunction {
@@ -47,6 +48,7 @@ fn sorted(call: &Call) -> Result<ArrayRef> {
     };
     let (mut offsets, mut places) = (vec![0], Vec::with_capacity(keys.len()));
     for row in 0..call.rows {
+        check_row(row)?;
         let mut own = elements.items(0, row).collect::<Vec<_>>();
         own.sort_by(|a, b| {
             compare(&keys, *a, *b, descending, nulls_first).then_with(|| match &looks {

@@ -10,6 +10,7 @@ use sightline_types::function_error::FunctionError;
 use super::elements::{Elements, offset};
 use super::polymorphic::{ArrayFunction, base, item};
 use crate::error::refuse;
+use crate::interrupt::check_row;
 use crate::udf::{Call, shown};
 
 /// PostgreSQL's limit on dimensions.
@@ -76,6 +77,7 @@ fn section(call: &Call) -> Result<ArrayRef> {
     let mut out = Section { elements: &elements, offsets: vec![vec![0]; elements.dimensions()], indices: vec![] };
     let mut valid = Vec::with_capacity(call.rows);
     for row in 0..call.rows {
+        check_row(row)?;
         valid.push(!call.has_null(row));
         if call.has_null(row) {
             out.close(0);

@@ -4,6 +4,7 @@ use arrow::array::{Array, ArrayRef, AsArray};
 use datafusion_common::Result;
 
 use super::elements::Elements;
+use crate::interrupt::check_row;
 use crate::text::shown;
 use crate::udf::{Call, Form, Function, Type};
 
@@ -35,6 +36,7 @@ fn joined(call: &Call) -> Result<ArrayRef> {
     let mut out = arrow::array::StringViewBuilder::with_capacity(call.rows);
     let mut bytes = 0;
     for row in 0..call.rows {
+        check_row(row)?;
         if elements.is_null(row) || delimiters.is_null(row) {
             out.append_null();
             continue;

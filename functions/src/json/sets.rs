@@ -10,6 +10,7 @@ use sightline_types::json::walk::{list_items, list_members};
 
 use super::scan::{self, Kind};
 use crate::error::refuse;
+use crate::interrupt::check_row;
 use crate::set::{SetFunction, SetRows};
 use crate::udf::{Call, Type, check_batch};
 
@@ -73,6 +74,7 @@ fn rows(call: &Call, columns: usize, f: impl Fn(usize, &str, &mut Rows) -> Resul
     let texts = call.text(0);
     let mut out = Rows::new(columns);
     for row in 0..call.rows {
+        check_row(row)?;
         if texts.is_valid(row) {
             f(row, texts.value(row), &mut out)?;
         }

@@ -40,6 +40,7 @@ pub use self::sum_bigint::bigint_sum;
 pub use self::sum_decimal::decimal_sum;
 pub use self::unpacked::{Packing, unpack_scaled};
 use crate::error::refused;
+use crate::interrupt::check_stop;
 use crate::udf::Call;
 
 /// The Arrow type of a numeric with a scale per value.
@@ -204,10 +205,12 @@ pub(crate) fn map_short(
             builder.append_null();
         } else if let Some(value) = short(row) {
             builder.append_short(packing, value);
-        } else if let Some(value) = f(row)? {
-            builder.append_as(packing, &value);
         } else {
-            builder.append_null();
+            check_stop()?;
+            match f(row)? {
+                Some(value) => builder.append_as(packing, &value),
+                None => builder.append_null(),
+            }
         }
     }
     Ok(builder.finish())

@@ -55,7 +55,7 @@ fn upper(c: char) -> char {
 }
 
 /// The first of what this one is in lower case.
-fn lower(c: char) -> char {
+pub(super) fn lower(c: char) -> char {
     if c.is_ascii() || CASELESS.contains(&c) { c.to_ascii_lowercase() } else { c.to_lowercase().next().unwrap_or(c) }
 }
 

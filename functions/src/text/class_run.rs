@@ -19,11 +19,7 @@ impl ClassRun {
     pub(crate) fn recognize(regex: &Regex) -> Option<ClassRun> {
         let text = regex.as_str();
         let class = text.strip_suffix('+').unwrap_or(text);
-        let is_class = match class.as_bytes() {
-            [b'\\', letter] => b"dDsSwW".contains(letter),
-            [b'[', inner @ .., b']'] => !inner.contains(&b']'),
-            _ => false,
-        };
+        let is_class = matches!(class.as_bytes(), [b'[', inner @ .., b']'] if !inner.contains(&b']'));
         let is_member = |byte: usize| regex.is_match(char::from(byte as u8).encode_utf8(&mut [0]));
         is_class.then(|| ClassRun {
             regex: regex.clone(),
@@ -52,7 +48,7 @@ mod tests {
     #[test]
     fn it_finds_what_the_engine_finds() {
         let text = "took=12ms 第３4次5 ab_c\té\n77";
-        for pattern in ["[0-9]+", "[0-9]", r"\d+", r"\W", r"\s+", "[^a-z]+", "[é次_]+", "[#]"] {
+        for pattern in ["[0-9]+", "[0-9]", r"[\d]+", r"[^\w]", r"[\s]+", "[^a-z]+", "[é次_]+", "[#]"] {
             let regex = Regex::new(pattern).unwrap();
             let run = ClassRun::recognize(&regex).unwrap();
             for from in text.char_indices().map(|(at, _)| at).chain([text.len()]) {

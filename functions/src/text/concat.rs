@@ -6,6 +6,7 @@ use arrow::array::{Array, ArrayRef, AsArray, StringViewBuilder};
 use datafusion_common::Result;
 
 use super::format::shown;
+use crate::interrupt::check_row;
 use crate::text_output::TextOutput;
 use crate::udf::{Call, Form, Function, Returns, Type, check_batch};
 
@@ -62,6 +63,7 @@ fn concat(call: &Call) -> Result<ArrayRef> {
     let mut rows = StringViewBuilder::with_capacity(call.rows);
     let mut bytes = 0;
     for row in 0..call.rows {
+        check_row(row)?;
         buffer.clear();
         for arg in args.iter().filter(|a| !a.is_null(row)) {
             let value = arg.as_string_view().value(row);
@@ -80,6 +82,7 @@ fn concat_ws(call: &Call) -> Result<ArrayRef> {
     let args = args.iter().map(|arg| arg.as_string_view()).collect::<Vec<_>>();
     let (mut output, mut buffer) = (TextOutput::new(call.rows), String::new());
     for row in 0..call.rows {
+        check_row(row)?;
         if separators.is_null(row) {
             output.push(None)?;
             continue;

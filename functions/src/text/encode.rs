@@ -12,6 +12,7 @@ use sightline_types::function_error::FunctionError;
 use sightline_types::hex::encode_hex;
 
 use crate::error::refuse;
+use crate::interrupt::check_row;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const ENCODE: Function = Function::new(
@@ -77,6 +78,7 @@ fn decode(call: &Call) -> Result<ArrayRef> {
     let (texts, formats) = (call.text(0), call.text(1));
     let mut out = BinaryBuilder::new();
     for row in 0..call.rows {
+        check_row(row)?;
         if call.has_null(row) {
             out.append_null();
         } else {

@@ -15,7 +15,7 @@ mod format;
 mod hash;
 pub(crate) mod hashtext;
 mod length;
-mod like_bytes;
+mod like;
 mod normalize;
 mod overlay;
 mod pad;
@@ -37,7 +37,7 @@ mod trim;
 mod unistr;
 
 pub(crate) use self::format::shown;
-pub(crate) use self::like_bytes::matches as matches_bytes;
+pub(crate) use self::like::{match_texts, matches as matches_bytes};
 pub use self::regexp::matching;
 pub(crate) use self::regexp::regex_matches;
 use crate::udf::Function;
@@ -76,7 +76,9 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     length::CHAR_LENGTH,
     length::LENGTH,
     length::OCTET_LENGTH,
-    like_bytes::FUNCTION,
+    like::BYTES,
+    like::TEXT,
+    like::TEXT_IGNORING_CASE,
     normalize::IS_NORMALIZED,
     normalize::NORMALIZE,
     overlay::FUNCTION,

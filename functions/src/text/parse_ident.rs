@@ -6,6 +6,7 @@ use arrow::array::{ArrayRef, AsArray, BooleanArray, ListBuilder, StringViewBuild
 use datafusion_common::Result;
 
 use crate::error::refuse;
+use crate::interrupt::check_row;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const FUNCTION: Function = Function::new(
@@ -21,6 +22,7 @@ fn parse(call: &Call, strict: Option<&BooleanArray>) -> Result<ArrayRef> {
     let names = call.text(0);
     let mut parts = ListBuilder::new(StringViewBuilder::new());
     for row in 0..call.rows {
+        check_row(row)?;
         if call.has_null(row) {
             parts.append_null();
             continue;

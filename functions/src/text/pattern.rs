@@ -12,6 +12,7 @@ use sightline_types::function_error::FunctionError;
 
 use super::backtrack::{Fault, Program};
 use super::class_run::ClassRun;
+use crate::interrupt::check_stop;
 
 /// Compiled expressions kept at a time: each may take megabytes.
 const KEPT_MAX: usize = 32;
@@ -51,6 +52,7 @@ impl Drop for Patterns {
 impl Patterns {
     /// The compiled expression; flags are those of the functions, without `g`.
     pub(crate) fn get(&self, pattern: &str, flags: &str) -> Result<Rc<Pattern>, FunctionError> {
+        check_stop()?;
         if let Some((text, with, last)) = &*self.last.borrow()
             && text == pattern
             && with == flags
@@ -139,6 +141,7 @@ impl Pattern {
     }
 
     fn search(&self, text: &str, from: usize, needs_groups: bool) -> Result<Option<Found>, FunctionError> {
+        check_stop()?;
         Ok(match self {
             Pattern::Plain(regex) if needs_groups && regex.captures_len() > 1 => regex
                 .captures_at(text, from)
@@ -304,6 +307,11 @@ pub(super) fn translate(pattern: &str) -> String {
                 Some('Y') if !in_class => out.push_str(r"\B"),
                 Some('b') => out.push_str(r"\x08"),
                 Some('Z') if !in_class => out.push_str(r"\z"),
+                Some(e @ ('d' | 's' | 'w')) if in_class => out.push_str(list_members(e)),
+                Some('d') => out.push_str("[0-9]"),
+                Some(e @ ('s' | 'w')) => out.extend(["[", list_members(e), "]"]),
+                Some('D') => out.push_str("[^0-9]"),
+                Some(e @ ('S' | 'W')) => out.extend(["[^", list_members(e.to_ascii_lowercase()), "]"]),
                 // The libraries read these as word boundaries.
                 Some(e @ ('<' | '>')) => out.push(e),
                 // The libraries read two digits, PostgreSQL all of them.
@@ -313,7 +321,7 @@ pub(super) fn translate(pattern: &str) -> String {
                     out.push('}');
                 }
                 // An escape that stands for a letter of no meaning is that letter.
-                Some(e) if e.is_ascii_alphabetic() && !"adDsSwWntrfvxABpPuU".contains(e) => out.push(e),
+                Some(e) if e.is_ascii_alphabetic() && !"antrfvxABpPuU".contains(e) => out.push(e),
                 Some(e) if !e.is_ascii() => out.push(e),
                 Some(e) => {
                     out.push('\\');
@@ -358,6 +366,16 @@ pub(super) fn translate(pattern: &str) -> String {
     out
 }
 
+/// What stands in brackets for `\d`, `\s` or `\w`. In the libraries these also hold the digits of other scripts, no-break spaces
+/// and combining marks.
+fn list_members(class: char) -> &'static str {
+    match class {
+        'd' => "[:digit:]",
+        's' => r"\t-\r\x20\x{1680}\x{2000}-\x{2006}\x{2028}\x{2029}\x{205f}\x{3000}\x{2008}-\x{200a}",
+        _ => r"\p{Alphabetic}_\p{Nd}",
+    }
+}
+
 /// A class by name, of all of Unicode's characters where C's functions know them.
 fn named_class(name: &str) -> &str {
     match name {
@@ -365,7 +383,9 @@ fn named_class(name: &str) -> &str {
         "[:alnum:]" => r"\p{Alphabetic}\p{Nd}",
         "[:lower:]" => r"\p{Lowercase}",
         "[:upper:]" => r"\p{Uppercase}",
-        "[:space:]" => r"\s",
+        "[:punct:]" => r"[^\p{Alphabetic}\p{Nd}\p{Cc}\p{Cn}\p{White_Space}]\xa0\x{2007}\x{202f}",
+        "[:space:]" => list_members('s'),
+        "[:word:]" => list_members('w'),
         other => other,
     }
 }

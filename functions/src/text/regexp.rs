@@ -14,6 +14,7 @@ use sightline_types::function_error::FunctionError;
 use super::anchored_regex::Front;
 use super::pattern::{Found, Pattern, Patterns, compile};
 use crate::error::refuse;
+use crate::interrupt::check_stop;
 use crate::udf::{Call, Form, Function, Type, check_text};
 
 const T: Type = Type::Text;
@@ -158,7 +159,8 @@ pub(crate) fn regex_matches(texts: &ArrayRef, expressions: &ArrayRef, insensitiv
 /// 2201B for what is no regular expression.
 pub fn matching(texts: &ArrayRef, expression: &str) -> Result<BooleanArray> {
     let pattern = Patterns::default().get(expression, "")?;
-    texts.as_string_view().iter().map(|text| Ok(text.map(|text| pattern.is_match(text)).transpose()?)).collect()
+    let test = |text| check_stop().and_then(|()| pattern.is_match(text));
+    texts.as_string_view().iter().map(|text| Ok(text.map(test).transpose()?)).collect()
 }
 
 /// Which match is meant, counted from 1.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, ListBuilder, StringViewBuilder};
 use datafusion_common::Result;
 
+use crate::interrupt::check_row;
 use crate::udf::{Call, Form, Function, Type};
 
 const FORMS: &[Form] = &[
@@ -28,6 +29,7 @@ fn split(call: &Call) -> Result<ArrayRef> {
     let (texts, delimiters) = (call.text(0), call.text(1));
     let mut lists = ListBuilder::new(StringViewBuilder::new());
     for row in 0..call.rows {
+        check_row(row)?;
         if texts.is_null(row) {
             lists.append_null();
             continue;

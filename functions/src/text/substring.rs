@@ -11,6 +11,7 @@ use datafusion_expr::ColumnarValue;
 use super::escape::{one, similar};
 use super::pattern::Patterns;
 use crate::error::refuse;
+use crate::interrupt::check_row;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const SUBSTR: Function = Function::new(
@@ -75,6 +76,7 @@ fn by_position(call: &Call) -> Result<ArrayRef> {
     let texts = call.text(0);
     let mut parts = StringViewBuilder::with_capacity(call.rows);
     for row in 0..call.rows {
+        check_row(row)?;
         if call.has_null(row) {
             parts.append_null();
             continue;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, StringViewBuilder};
 use datafusion_common::Result;
 
+use crate::interrupt::check_row;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const BTRIM: Function = Function::new(
@@ -40,6 +41,7 @@ fn trim(call: &Call, start: bool, end: bool) -> Result<ArrayRef> {
     let texts = call.text(0);
     let mut out = StringViewBuilder::with_capacity(call.rows);
     for row in 0..call.rows {
+        check_row(row)?;
         if call.has_null(row) {
             out.append_null();
             continue;

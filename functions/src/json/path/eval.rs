@@ -13,6 +13,7 @@ use sightline_types::zone::Zone;
 
 use super::datetime::Moment;
 use super::parse::{Arithmetic, Comparison, Head, Method, Node, Path, Step};
+use crate::interrupt::check_stop;
 
 /// Something found.
 #[derive(Clone, Debug)]
@@ -154,6 +155,7 @@ impl<'a> Evaluation<'a> {
 
     /// Goes on with the steps from an item.
     fn next(&mut self, steps: &[Step], item: Item<'a>, out: List<'_, 'a>) -> Result<Found> {
+        check_stop().map_err(|error| Fault::Other(Box::new(error)))?;
         let Some((step, rest)) = steps.split_first() else {
             if let Some(out) = out {
                 out.push(item);

@@ -19,6 +19,7 @@ use self::eval::{Evaluation, Fault, Item};
 pub(super) use self::members::list_read_members;
 use self::parse::{Path, parse};
 use super::sets::Rows;
+use crate::interrupt::check_row;
 use crate::set::{SetFunction, SetRows};
 use crate::udf::Type::{self, Bool, Jsonb, Text};
 use crate::udf::{Call, Form, Function};
@@ -122,6 +123,7 @@ fn each<T>(
     let mut known = Paths::default();
     let mut out = Vec::with_capacity(call.rows);
     for row in 0..call.rows {
+        check_row(row)?;
         if call.has_null(row) {
             out.push(none());
             continue;

@@ -34,6 +34,7 @@ pub mod session_handle;
 pub mod settings;
 pub mod stored;
 pub mod subscript_target;
+pub mod supervision;
 pub mod table_columns;
 pub mod transaction_id;
 pub mod transient_relation;

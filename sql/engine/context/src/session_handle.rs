@@ -6,8 +6,9 @@ use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
+use std::task::{Context, Poll};
 
+use sightline_functions::interrupt::Scope;
 use sightline_storage::cluster::{Tenure, home_moved, outcome_unknown};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
@@ -117,10 +118,15 @@ impl SessionHandle {
         let (mut work, mut interrupt) = (pin!(work), None);
         // Most work is done at once, and then nothing has to be watched.
         let mut is_work_first = !self.0.meter.is_timed();
+        let mut poll_work = |context: &mut Context<'_>| {
+            let scope = Scope::enter(self.0.clone());
+            let polled = work.as_mut().poll(context);
+            if scope.has_stopped() { Poll::Ready(Err(self.explain_stop())) } else { polled.map(Ok) }
+        };
         poll_fn(|context| {
             let was_polled = std::mem::take(&mut is_work_first);
-            if was_polled && let Poll::Ready(done) = work.as_mut().poll(context) {
-                return Poll::Ready(Ok(done));
+            if was_polled && let Poll::Ready(done) = poll_work(context) {
+                return Poll::Ready(done);
             }
             match interrupt
                 .get_or_insert_with(|| Box::pin(self.wait_for_interrupt(&cancel, deadline)))
@@ -130,10 +136,15 @@ impl SessionHandle {
                 Poll::Ready(error) => Poll::Ready(Err(error)),
                 Poll::Pending if was_polled => Poll::Pending,
                 // From now on the work is last: once it has used up the task's budget, no timer would fire after it.
-                Poll::Pending => work.as_mut().poll(context).map(Ok),
+                Poll::Pending => poll_work(context),
             }
         })
         .await
+    }
+
+    /// Why a function call was stopped.
+    fn explain_stop(&self) -> Error {
+        self.check().err().unwrap_or_else(|| self.stopped())
     }
 
     async fn wait_for_interrupt(&self, cancel: &CancellationToken, deadline: Option<Instant>) -> Error {

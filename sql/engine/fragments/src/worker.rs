@@ -1,6 +1,7 @@
 //! Runs a fragment for another node.
 
 use sightline_context::meter::ReadMeter;
+use sightline_context::supervision::supervise_plan;
 use sightline_macros::boxed;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -111,7 +112,7 @@ async fn start_fragment(database: &Arc<Database>, encoded: &[u8]) -> Result<Opti
         return Err(plan_differs());
     }
     let task = create_task(&ctx, &state)?;
-    let rows = make_interruptible(&ctx, plan).and_then(|plan| execute_stream(plan, task)).map_err(from_datafusion)?;
+    let rows = supervise_plan(|| execute_stream(make_interruptible(&ctx, plan)?, task)).map_err(from_datafusion)?;
     let schema = rows.schema();
     let rows = rows.inspect_ok(move |_| {
         let _held = &reservation;

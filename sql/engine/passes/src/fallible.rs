@@ -14,6 +14,8 @@ const TOTAL_FUNCTIONS: [&str; 9] =
 /// Whether some row may make the expression raise an error. Such an expression must not see more rows than it did.
 pub fn may_fail(expr: &Expr, schema: &DFSchema) -> bool {
     let is_exact = |expr: &Expr| expr.get_type(schema).is_ok_and(|ty| ty.is_integer() || ty.is_decimal());
+    // A result with fewer than the maximum number of digits has room for every value.
+    let has_room = |expr: &Expr| matches!(expr.get_type(schema), Ok(DataType::Decimal128(digits, _)) if digits < DECIMAL128_MAX_PRECISION);
     let is_total = |expr: &Expr| match expr {
         Expr::Column(_)
         | Expr::Literal(..)
@@ -28,15 +30,18 @@ pub fn may_fail(expr: &Expr, schema: &DFSchema) -> bool {
         | Expr::Between(_)
         | Expr::InList(_)
         | Expr::Case(_) => true,
-        Expr::Like(like) => like.pattern.as_literal().is_some(),
-        // A result with fewer than the maximum number of digits has room for every value.
+        Expr::Like(like) => match like.pattern.as_ref() {
+            Expr::ScalarFunction(call) if call.name() == "lower" => call.args[0].as_literal().is_some(),
+            pattern => pattern.as_literal().is_some(),
+        },
         Expr::BinaryExpr(BinaryExpr { op: Operator::Plus | Operator::Minus | Operator::Multiply, .. }) => {
-            matches!(expr.get_type(schema), Ok(DataType::Decimal128(digits, _)) if digits < DECIMAL128_MAX_PRECISION)
+            has_room(expr)
         }
         Expr::BinaryExpr(binary) => compares(binary.op) || binary.op.is_logic_operator(),
         Expr::Cast(cast) => cast.expr.get_type(schema).is_ok_and(|from| is_widening(&from, cast.field.data_type())),
         Expr::ScalarFunction(call) => match (call.name(), &call.args[..]) {
             ("numeric" | "numeric *" | "numeric_key", args) => args.iter().all(is_exact),
+            ("numeric +" | "numeric -", _) => has_room(expr),
             ("numeric /", [dividend, Expr::Literal(divisor, _)]) => is_exact(dividend) && is_nonzero(divisor),
             (name, _) => TOTAL_FUNCTIONS.contains(&name),
         },

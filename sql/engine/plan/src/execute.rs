@@ -19,6 +19,7 @@ use sightline_context::audit::reads::may_need_event;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::session_handle::SessionHandle;
+use sightline_context::supervision::supervise_plan;
 use sightline_macros::boxed;
 use sightline_passes::walk::WalkNested;
 use sightline_scan::table::Table;
@@ -350,5 +351,5 @@ fn conform_array(array: &ArrayRef, ty: &SqlType) -> Result<ArrayRef> {
 /// Runs a plan inside another statement: rows as DataFusion makes them, under the other's limits.
 pub(crate) async fn raw(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> Result<SendableRecordBatchStream> {
     let (physical, task, _) = physical(ctx, plan, &[], false, vec![], None).await?;
-    execute_stream(physical, task).map_err(from_datafusion)
+    supervise_plan(|| execute_stream(physical, task)).map_err(from_datafusion)
 }

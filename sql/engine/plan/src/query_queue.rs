@@ -28,6 +28,7 @@ use sightline_context::database::Database;
 use sightline_context::meter::Meter;
 use sightline_context::query::QueryContext;
 use sightline_context::settings::system::Limits;
+use sightline_context::supervision::supervise_stream;
 use sightline_functions::error::to_datafusion;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
@@ -136,7 +137,7 @@ impl QueryQueue {
                 None => work.await,
             }
         };
-        Box::pin(RecordBatchStreamAdapter::new(schema, stream::once(start).try_flatten()))
+        supervise_stream(Box::pin(RecordBatchStreamAdapter::new(schema, stream::once(start).try_flatten())))
     }
 
     /// Runs a plan that reads few rows, and may still compute for long, as a cross join does. It never waits for a slot, but

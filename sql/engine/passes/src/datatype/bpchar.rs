@@ -15,7 +15,7 @@ use datafusion::common::tree_node::Transformed;
 use datafusion::common::{Column, DFSchema, Result};
 use datafusion::logical_expr::expr::{InList, InSubquery, Placeholder, ScalarFunction};
 use datafusion::logical_expr::{
-    BinaryExpr, Case, Expr, ExprSchemable, Join, Like, LogicalPlan, LogicalPlanBuilder, Operator, Union,
+    BinaryExpr, Case, Expr, ExprSchemable, Join, LogicalPlan, LogicalPlanBuilder, Operator, Union,
 };
 use datafusion::scalar::ScalarValue;
 use sightline_types::sql_type::{PG_TYPE, SqlType};
@@ -25,6 +25,7 @@ use crate::coerce::element_types::{elementwise, said};
 use crate::coerce::result_types::column_type;
 use crate::coerce::unknown_literals::{cast_to, is_set_operation};
 use crate::inline_udf::{Body, Kernel};
+use crate::lower::like::lower_like;
 use crate::traverse::over_node;
 use crate::walk::{Walk, WalkNested};
 
@@ -334,7 +335,7 @@ fn without_blanks(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             Transformed::yes(Expr::Case(case))
         }
         Expr::InSubquery(query) => in_subquery(query, schema)?,
-        Expr::Like(like) => bytea_like(like, schema),
+        Expr::Like(like) => lower_like(like, schema),
         other => Transformed::no(other),
     })
 }
@@ -505,21 +506,10 @@ fn in_subquery(query: InSubquery, schema: &DFSchema) -> Result<Transformed<Expr>
     Ok(Transformed::yes(Expr::InSubquery(InSubquery { expr, subquery, negated })))
 }
 
-/// LIKE of binary strings is a function of ours; the planner's knows texts only.
-fn bytea_like(like: Like, schema: &DFSchema) -> Transformed<Expr> {
-    let bytes = matches!(like.expr.get_type(schema), Ok(DataType::Binary | DataType::BinaryView));
-    match sightline_functions::scalar("bytealike").filter(|_| bytes && !like.case_insensitive) {
-        Some(function) => {
-            let found = function.call(vec![*like.expr, *like.pattern]);
-            Transformed::yes(if like.negated { !found } else { found })
-        }
-        None => Transformed::no(Expr::Like(like)),
-    }
-}
-
 /// Whether a function takes a value without a cast to text; what has a blank in its name is a cast of ours.
 fn takes_any(name: &str) -> bool {
     ANY_TYPE.contains(&name)
+        || matches!(name, "textlike" | "texticlike")
         || name.contains([' ', '('])
         || ["array_", "any_", "all_", "json", "row_"].iter().any(|prefix| name.starts_with(prefix))
         // `regexp_like` is what `~` becomes, to which blanks count.

@@ -3,6 +3,7 @@
 pub mod deferred_aggregates;
 pub mod distinct_on;
 pub mod grouping_sets;
+pub(crate) mod like;
 pub mod long_unions;
 pub mod outer_references;
 pub mod set_operations;
