@@ -351,23 +351,27 @@ def report(engines, rounds):
     return ratios
 
 
-def measure_first_runs(dataset, directory, queries):
-    """Starts each engine and runs every query once. Returns the ratio of the totals to DuckDB, as the median of the rounds."""
-    ratios = []
+def measure_first_runs(dataset, directory, peers, queries):
+    """Starts each engine and runs every query once. Returns the ratio of the totals to each peer, as the median of the rounds."""
+
+    def run_once(engine):
+        try:
+            return {n: seconds(lambda: engine.rows(query.text_for(engine))) for n, query in queries.items()}
+        finally:
+            engine.stop()
+
+    ratios = {peer: [] for peer in peers}
     for number in range(ROUNDS):
-        times = []
-        for start in (lambda: Sightline(directory), lambda: start_peer("duckdb", dataset)):
-            engine = start()
-            try:
-                times.append({n: seconds(lambda: engine.rows(query.text_for(engine))) for n, query in queries.items()})
-            finally:
-                engine.stop()
-        ours, theirs = (sum(t.values()) for t in times)
-        behind = sorted(queries, key=lambda n: times[1][n] - times[0][n])[:5]
-        print(f"first runs, round {number + 1}: sightline {ours:.3f} s, duckdb {theirs:.3f} s; furthest behind, ms: "
-              + ", ".join(f"q{n} {times[0][n] * 1000:.0f} to {times[1][n] * 1000:.0f}" for n in behind) + f"; {load()}", flush=True)
-        ratios.append(ours / theirs)
-    return {"duckdb": statistics.median(ratios)}
+        ours = run_once(Sightline(directory))
+        for peer in peers:
+            theirs = run_once(start_peer(peer, dataset))
+            behind = sorted(queries, key=lambda n: theirs[n] - ours[n])[:8]
+            print(f"first runs, round {number + 1}: sightline {sum(ours.values()):.3f} s, {peer} {sum(theirs.values()):.3f} s; furthest behind, ms: "
+                  + ", ".join(f"q{n} {ours[n] * 1000:.0f} to {theirs[n] * 1000:.0f}" for n in behind) + f"; {load()}", flush=True)
+            ratios[peer].append(sum(ours.values()) / sum(theirs.values()))
+    medians = {peer: statistics.median(rounds) for peer, rounds in ratios.items()}
+    print("first runs: " + ", ".join(f"{ratio:.2f} to {peer}" for peer, ratio in medians.items()), flush=True)
+    return medians
 
 
 def chosen(queries):
@@ -425,7 +429,8 @@ def run(dataset, peers, first_runs=False):
         if "limited" not in WITHOUT:
             limited(engines[0], queries)
     if first_runs and "first" not in WITHOUT:
-        ratios["first"] = measure_first_runs(dataset, directory, queries)
+        databases = [peer for peer in peers if peer != "datafusion" and peer not in WITHOUT]
+        ratios["first"] = measure_first_runs(dataset, directory, databases, queries)
     return ratios
 
 

@@ -11,10 +11,12 @@ def generate_dataset() -> Dataset:
 
 
 def main() -> None:
-    ratios = engines.run(generate_dataset(), ["duckdb"])
-    engines.verdict("total to DuckDB", ratios["total"]["duckdb"], 1.3)
+    ratios = engines.run(generate_dataset(), ["duckdb"], first_runs=True)
+    engines.verdict("total to DuckDB", ratios["total"]["duckdb"], 0.8)
     engines.verdict("geometric mean to DuckDB", ratios["geomean"]["duckdb"], 1.2)
-    engines.verdict("worst query to DuckDB", ratios["worst"]["duckdb"], 5)
+    engines.verdict("worst query to DuckDB", ratios["worst"]["duckdb"], 2)
+    if "first" in ratios:
+        engines.verdict("total of first runs to DuckDB", ratios["first"]["duckdb"], 1.2)
 
 
 if __name__ == "__main__":

@@ -25,11 +25,11 @@ def generate_dataset():
 
 def main():
     ratios = engines.run(generate_dataset(), ["datafusion", "chdb", "duckdb"], first_runs=True)
-    for peer, name, goal in [("datafusion", "DataFusion on Parquet", 1.0), ("chdb", "chDB", 1.0), ("duckdb", "DuckDB", 0.5)]:
+    for peer, name, goal in [("datafusion", "DataFusion on Parquet", 1.0), ("chdb", "chDB", 0.7), ("duckdb", "DuckDB", 0.5)]:
         if peer in ratios["total"]:
             engines.verdict(f"total to {name}", ratios["total"][peer], goal)
-    if "first" in ratios:
-        engines.verdict("total of first runs to DuckDB", ratios["first"]["duckdb"], 1.0)
+    for peer, ratio in ratios.get("first", {}).items():
+        engines.verdict(f"total of first runs to {peer}", ratio, {"chdb": 1.2, "duckdb": 1.0}[peer])
 
 
 if __name__ == "__main__":
