@@ -57,6 +57,7 @@ impl Supervisor for RunningPlan {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "`run_blocking` has moved the tasks of an async thread away")]
 fn hand_off_tasks() {
     run_blocking(true, || std::thread::sleep(HAND_OFF_PAUSE));
 }
