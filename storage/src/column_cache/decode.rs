@@ -9,6 +9,7 @@ use arrow::datatypes::DataType;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ParquetRecordBatchReader};
 use sightline_parts::stats::{chunk_bounds, has_order};
 use sightline_types::codec::float::normalize_nans;
+use tokio::sync::Semaphore;
 
 use super::chunks::{CHUNK_ROWS, Chunk, Zones, chunks};
 use super::derived::{Derivation, Wanted};
@@ -26,6 +27,8 @@ use crate::table::{PartMeta, PartStore};
 
 /// Deriving takes much longer than reading, and the shares of a scan wait for it. So this many row groups overlap.
 const DERIVING_TASKS: usize = 2;
+/// The most row groups of a column that are decoded and not yet counted.
+const TASKS_MAX: usize = 4;
 
 /// The chunks of a column, and what is known of each.
 pub(super) struct Decoded {
@@ -53,7 +56,8 @@ struct Encoder {
 }
 
 /// Decodes columns that have the same stored column, in one pass over it. `take` is asked for the memory of each row group of
-/// each column, with its position in `wanted`. When it refuses, there is no result.
+/// each column, with its position in `wanted`. When it refuses, there is no result. Each permit that is free in `cores` decodes
+/// one more row group at the same time.
 ///
 /// # Errors
 /// 58030 from the store; XX001 if the part is damaged.
@@ -62,6 +66,7 @@ pub(super) async fn decode(
     part: &PartMeta,
     footer: &ArrowReaderMetadata,
     wanted: &[Wanted<'_>],
+    cores: Option<&Arc<Semaphore>>,
     mut take: impl FnMut(usize, u64) -> bool,
 ) -> Result<Option<Vec<Decoded>>> {
     let Some(column) = wanted.first().map(|first| first.stored) else { return Ok(Some(Vec::new())) };
@@ -75,15 +80,20 @@ pub(super) async fn decode(
         let footer = request_dictionaries(footer, &list_unchanged_texts(column, &sources, &encoders))?;
         let mut reader = open_roots(store, part, &footer, &Source::list_roots(sources.iter()), CHUNK_ROWS)?;
         let is_derived = shredded.is_some() || wanted.iter().any(|wanted| wanted.derived.is_some());
-        let tasks_max = if is_derived { DERIVING_TASKS } else { 1 };
+        let own_tasks = if is_derived { DERIVING_TASKS } else { 1 };
         let mut tasks = VecDeque::new();
         loop {
-            while tasks.len() < tasks_max
-                && let Some(row_group) = reader.next_row_group().await.map_err(|e| wrong(&part.path, e))?
-            {
+            while tasks.len() < TASKS_MAX {
+                let idle = cores.filter(|_| tasks.len() >= own_tasks).and_then(|c| c.clone().try_acquire_owned().ok());
+                if tasks.len() >= own_tasks && idle.is_none() {
+                    break;
+                }
+                let Some(row_group) = reader.next_row_group().await.map_err(|e| wrong(&part.path, e))? else { break };
                 let (ty, sources, encoders) = (column.ty.arrow(), sources.clone(), encoders.clone());
-                let decode = move || decode_row_group(row_group, &ty, &sources, encoders);
-                tasks.push_back(tokio::task::spawn_blocking(decode));
+                tasks.push_back(tokio::task::spawn_blocking(move || {
+                    let _idle = idle;
+                    decode_row_group(row_group, &ty, &sources, encoders)
+                }));
             }
             let Some(task) = tasks.pop_front() else { break };
             let decoded = task.await.map_err(|e| Error::internal("decoding of a part failed").source(e))??;

@@ -8,7 +8,7 @@ use sightline_macros::boxed;
 use tokio::time::timeout;
 
 use super::derived::{DerivedColumn, Wanted};
-use super::{ColumnCache, EncodedColumn};
+use super::{ColumnCache, EncodedColumn, Found, Urgency, Wish};
 use crate::catalog::TableDef;
 use crate::parts::Part;
 
@@ -23,6 +23,8 @@ pub struct Load {
     derived: Vec<DerivedColumn>,
     part: Arc<Part>,
     positions: Vec<usize>,
+    /// The missing ones, if they are used enough to be decoded in the background.
+    warm: Vec<usize>,
 }
 
 impl ColumnCache {
@@ -41,11 +43,14 @@ impl ColumnCache {
         positions: &[usize],
     ) -> Option<Load> {
         let (cache, def, part) = (self.clone(), def.clone(), part.clone());
-        let load = Load { cache, def, derived: derived.to_vec(), part, positions: positions.to_vec() };
+        let (derived, positions) = (derived.to_vec(), positions.to_vec());
+        let mut load = Load { cache, def, derived, part, positions, warm: Vec::new() };
         if !load.is_due() {
             return None;
         }
-        load.part.columns.use_all(&load.def, derived, positions, Instant::now());
+        if let Found::Not(warm) = load.part.columns.use_all(&load.def, &load.derived, &load.positions, Instant::now()) {
+            load.warm = warm;
+        }
         self.misses.fetch_add(1, Ordering::Relaxed);
         Some(load)
     }
@@ -56,21 +61,29 @@ impl Load {
     /// long, or the part cannot be read: the caller then reads Parquet, which reports any error.
     #[boxed]
     pub async fn run(self) -> Option<Vec<Arc<EncodedColumn>>> {
-        let Load { cache, def, derived, part, positions } = &self;
+        let Load { cache, def, derived, part, positions, .. } = &self;
         let take_turn = async {
             let decoding = part.columns.decoding.lock().await;
             // The load before this one may have decoded the same columns.
-            if self.is_due() { Some((decoding, cache.loads.acquire().await.ok()?)) } else { None }
+            if self.is_due() { Some((decoding, cache.cores.acquire().await.ok()?)) } else { None }
         };
         if let Ok(Some(_turn)) = timeout(WAIT_MAX, take_turn).await {
-            cache.decode_missing(def, derived, part, positions).await;
+            cache.decode_missing(def, derived, part, positions, Urgency::Awaited).await;
         }
         cache.peek_derived(def, derived, part, positions)
     }
 
+    /// Gives up the claim. Columns that are used repeatedly are decoded in the background instead.
+    pub fn postpone(self) {
+        let Load { cache, def, derived, part, warm, .. } = self;
+        if !warm.is_empty() {
+            cache.wish(Wish { def, derived, part, positions: warm });
+        }
+    }
+
     /// Whether columns are missing, and fit without pushing out others.
     fn is_due(&self) -> bool {
-        let Load { cache, def, derived, part, positions } = self;
+        let Load { cache, def, derived, part, positions, .. } = self;
         let missing = Wanted::list(def, derived, &part.columns.list_missing(def, derived, positions));
         if missing.is_empty() || cache.limit == 0 || cache.is_pressed() {
             return false;

@@ -82,8 +82,8 @@ pub struct ColumnCache {
     parts: Mutex<Vec<Weak<PartColumns>>>,
     hot: Mutex<HotColumns>,
     wishes: Sender<Wish>,
-    /// Limits the loads that run at once, since each holds a decoded row group that is not yet counted.
-    loads: Semaphore,
+    /// Limits the row groups that loads decode at once, since their memory is not yet counted.
+    cores: Arc<Semaphore>,
     /// When a statement last needed the memory.
     pressed: Mutex<Option<Instant>>,
     hits: AtomicU64,
@@ -173,6 +173,13 @@ enum Found {
     Not(Vec<usize>),
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Urgency {
+    /// A scan waits for the columns, so they are decoded on all idle cores.
+    Awaited,
+    Background,
+}
+
 /// A column that may go.
 struct Candidate {
     heat: f64,
@@ -193,7 +200,7 @@ impl ColumnCache {
             parts: Mutex::default(),
             hot: Mutex::default(),
             wishes,
-            loads: Semaphore::new(std::thread::available_parallelism().map_or(1, NonZero::get)),
+            cores: Arc::new(Semaphore::new(std::thread::available_parallelism().map_or(1, NonZero::get))),
             pressed: Mutex::default(),
             hits: AtomicU64::new(0),
             misses: AtomicU64::new(0),
@@ -290,17 +297,24 @@ impl ColumnCache {
             let Some(Wish { def, derived, part, positions }) = wish else { return };
             // A scan that is loading the part may not be polled for long. The wish comes again at the next use.
             if let Ok(_decoding) = part.columns.decoding.try_lock() {
-                self.decode_missing(&def, &derived, &part, &positions).await;
+                self.decode_missing(&def, &derived, &part, &positions, Urgency::Background).await;
             }
             part.columns.end_wish();
         }
     }
 
     /// The caller holds the part's `decoding` lock.
-    async fn decode_missing(&self, def: &TableDef, derived: &[DerivedColumn], part: &Part, positions: &[usize]) {
+    async fn decode_missing(
+        &self,
+        def: &TableDef,
+        derived: &[DerivedColumn],
+        part: &Part,
+        positions: &[usize],
+        urgency: Urgency,
+    ) {
         let missing = Wanted::list(def, derived, &part.columns.list_missing(def, derived, positions));
         if !missing.is_empty()
-            && let Err(e) = self.decode_columns(part, missing).await
+            && let Err(e) = self.decode_columns(part, missing, urgency).await
         {
             // A query that reads the part says what is wrong with it.
             tracing::debug!(part = part.meta.path, error = %e, "could not decode columns");
@@ -313,11 +327,12 @@ impl ColumnCache {
     /// 58030 from the store; XX001 if the part is damaged.
     #[boxed]
     pub async fn decode(&self, def: &TableDef, part: &Part, columns: &[ColumnId]) -> Result<bool> {
-        self.decode_columns(part, columns.iter().filter_map(|id| def.column_by_id(*id)).map(Wanted::of).collect()).await
+        let columns = columns.iter().filter_map(|id| def.column_by_id(*id)).map(Wanted::of).collect();
+        self.decode_columns(part, columns, Urgency::Background).await
     }
 
     #[boxed]
-    async fn decode_columns(&self, part: &Part, mut columns: Vec<Wanted<'_>>) -> Result<bool> {
+    async fn decode_columns(&self, part: &Part, mut columns: Vec<Wanted<'_>>, urgency: Urgency) -> Result<bool> {
         let now = Instant::now();
         let known = part.columns.known(&columns, part.meta.rows, now);
         let coldest = known.iter().map(|(heat, _)| *heat).fold(f64::INFINITY, f64::min);
@@ -327,6 +342,7 @@ impl ColumnCache {
         let footer = read_footer(&self.store, &part.meta).await?;
         columns.sort_by_key(|column| column.stored.id);
         let groups = columns.chunk_by(|a, b| a.stored.id == b.stored.id).collect::<Vec<_>>();
+        let cores = (urgency == Urgency::Awaited).then_some(&self.cores);
         for group in groups {
             if self.is_pressed() {
                 return Ok(false);
@@ -337,7 +353,7 @@ impl ColumnCache {
                 asked[position] += bytes;
                 self.take(bytes, known[position].0).map(|hold| held[position].push(hold)).is_some()
             };
-            let Some(decoded) = decode(&self.store, &part.meta, &footer, group, take).await? else {
+            let Some(decoded) = decode(&self.store, &part.meta, &footer, group, cores, take).await? else {
                 // So much they take at least: the next time this is known before.
                 group.iter().zip(asked).for_each(|(column, bytes)| part.columns.remember(column.key(), bytes));
                 return Ok(false);

@@ -18,6 +18,7 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("reading::an_index_skips_row_groups", skip_index));
     trials.push(trial("reading::filters_while_decoding", filters));
     trials.push(trial("reading::decoded_columns", decoded));
+    trials.push(trial("reading::a_first_scan_fills_the_cache_unless_it_skips_pages", first_scan));
 }
 
 /// Columns that are read again would come from memory, and tell nothing of Parquet.
@@ -192,5 +193,23 @@ async fn decoded() -> Outcome {
     let plan = analyzed(&mut client, sql).await?;
     ensure_eq!(metric(&plan, "decoded_rows")?.0, "270.0", "rows that are left, in thousands: {plan}");
     ensure_eq!(single(&mut client, "SELECT count(*) FROM t WHERE v = 1").await?, "0", "deleted rows");
+    Ok(())
+}
+
+async fn first_scan() -> Outcome {
+    let server = Server::fresh()?;
+    let mut client = server.connect().await?;
+    client.simple("CREATE TABLE t (id bigint, shop integer, token text, a integer, b integer, c integer)").await?;
+    let rows = "INSERT INTO t SELECT i, i % 1000, md5(i::text), i, i, i FROM generate_series(1, 300000) g(i)";
+    client.simple(rows).await?;
+    for (sql, sum, decoded, why) in [
+        ("SELECT sum(a) FROM t WHERE id = 7", "7", "0", "bounds skip pages"),
+        ("SELECT sum(b) FROM t WHERE token = md5('9')", "9", "0", "a bloom filter skips row groups"),
+        ("SELECT sum(c) FROM t WHERE shop = 7", "44852100", "2", "each page has the value"),
+    ] {
+        ensure_eq!(single(&mut client, sql).await?, sum, "{sql}");
+        let columns = "SELECT count(DISTINCT column_name) FROM sys.part_columns WHERE decoded_bytes > 0";
+        ensure_eq!(single(&mut client, columns).await?, decoded, "columns in memory where {why}");
+    }
     Ok(())
 }

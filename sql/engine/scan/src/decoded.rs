@@ -59,6 +59,9 @@ pub(crate) enum Lookup {
 /// The scan decodes the part into the cache. All shares of the part wait for the same outcome.
 pub(crate) type Loading = Shared<BoxFuture<'static, Option<Arc<DecodedPart>>>>;
 
+/// Asks whether a scan should decode the part into the cache. None is an immediate no.
+type LoadCheck<'a> = &'a dyn Fn() -> Option<BoxFuture<'static, bool>>;
+
 /// A part of which all columns that a scan needs are in memory.
 #[derive(Debug)]
 pub(crate) struct DecodedPart {
@@ -88,6 +91,10 @@ impl DecodedParts {
         DecodedParts::new(self.def.clone(), self.extracted.clone(), self.cache.clone())
     }
 
+    pub(crate) fn def(&self) -> &TableDef {
+        &self.def
+    }
+
     /// One column of a part, if it is in memory.
     pub(crate) fn peek_column(&self, part: &Part, position: usize) -> Option<Arc<column_cache::EncodedColumn>> {
         self.cache.peek_derived(&self.def, self.extracted.list_derived(), part, &[position])?.pop()
@@ -108,9 +115,9 @@ impl DecodedParts {
         self.cache.find_derived(&self.def, self.extracted.list_derived(), part, positions);
     }
 
-    /// The part behind a file if all columns at the positions `need` are in memory, or can be loaded and `should_load` agrees.
-    pub(crate) fn find(&self, file: &PartitionedFile, need: &[usize], should_load: impl Fn() -> bool) -> Lookup {
-        let look_up = || self.look_up(file, need, &should_load);
+    /// The part behind a file if all columns at the positions `need` are in memory, or can be loaded and `check_load` agrees.
+    pub(crate) fn find(&self, file: &PartitionedFile, need: &[usize], check_load: LoadCheck<'_>) -> Lookup {
+        let look_up = || self.look_up(file, need, check_load);
         let Some(share) = &file.range else { return look_up() };
         let mut decided = self.decided.lock();
         let place = &file.object_meta.location;
@@ -128,7 +135,7 @@ impl DecodedParts {
         found
     }
 
-    fn look_up(&self, file: &PartitionedFile, need: &[usize], should_load: &dyn Fn() -> bool) -> Lookup {
+    fn look_up(&self, file: &PartitionedFile, need: &[usize], check_load: LoadCheck<'_>) -> Lookup {
         let Some(PartExtension(part)) = file.extension::<PartExtension>() else { return Lookup::Ready(None) };
         let derived = self.extracted.list_derived();
         let stored = self.def.columns.len() + derived.len();
@@ -143,10 +150,17 @@ impl DecodedParts {
             Arc::new(DecodedPart::new(&owner, columns.into_iter().map(Needed::Stored).chain(hidden).collect()))
         };
         if self.cache.peek_derived(&self.def, derived, part, wanted).is_none()
-            && should_load()
+            && let Some(should_load) = check_load()
             && let Some(load) = self.cache.claim_derived(&self.def, derived, part, wanted)
         {
-            return Lookup::Loading(async move { load.run().await.map(assemble) }.boxed().shared());
+            let loading = async move {
+                if !should_load.await {
+                    load.postpone();
+                    return None;
+                }
+                load.run().await.map(assemble)
+            };
+            return Lookup::Loading(loading.boxed().shared());
         }
         Lookup::Ready(self.cache.find_derived(&self.def, derived, part, wanted).map(assemble))
     }

@@ -11,7 +11,8 @@
 //! 3. DataFusion pushes projection and filters into [`HybridSource`].
 //! 4. Parquet is read through [`StoredColumns`], which knows stored names, younger columns and older types.
 //! 5. Hot chunks are read by [`memory`], which skips chunks by zone maps computed once a chunk ([`ZoneCache`]).
-//! 6. So are parts of which all columns that are needed are decoded already, or are worth decoding now ([`decoded`], [`demand`]).
+//! 6. So are parts of which all columns that are needed are decoded already, or are worth decoding now ([`decoded`], [`demand`],
+//!    [`skipping`]).
 //! 7. The filter above a scan runs inside it ([`fused`], [`filter`]), and wide rows under a LIMIT are read last ([`late`]).
 //! 8. Paths of `jsonb` documents can be columns of the scan ([`extracted`]), and of a part ([`shredded`]).
 
@@ -35,6 +36,7 @@ mod places;
 mod ranked;
 mod reader;
 mod shredded;
+mod skipping;
 mod source;
 mod statistics;
 pub mod table;

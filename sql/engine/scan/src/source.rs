@@ -16,21 +16,25 @@ use datafusion::datasource::source::DataSourceExec;
 use datafusion::datasource::table_schema::TableSchema;
 use datafusion::physical_expr::expressions::{Column, DynamicFilterPhysicalExpr};
 use datafusion::physical_expr::projection::ProjectionExprs;
+use datafusion::physical_expr::utils::collect_columns;
 use datafusion::physical_expr::{EquivalenceProperties, LexOrdering, PhysicalExpr, PhysicalSortExpr};
 use datafusion::physical_plan::filter_pushdown::FilterPushdownPropagation;
 use datafusion::physical_plan::metrics::{ExecutionPlanMetricsSet, MetricBuilder};
 use datafusion::physical_plan::{DisplayFormatType, ExecutionPlan, SortOrderPushdownResult};
 use datafusion_datasource::morsel::{MorselPlan, MorselPlanner, Morselizer};
+use futures::FutureExt;
+use futures::future::{BoxFuture, ready};
 use object_store::ObjectStore;
 use parking_lot::Mutex;
 
 use crate::decoded::{DecodedPart, DecodedParts, Loading, Lookup, PartExtension};
-use crate::demand::{Demand, is_lookup, may_skip_most};
+use crate::demand::Demand;
 use crate::extracted::ExtractedColumns;
 use crate::filter::{needs_guard, split_conjuncts};
 use crate::fused::{BatchFilter, MorselAdapter, OutputFilter, adapt_morsels};
 use crate::memory::{First, HotExtension, MemoryScan, Rows};
 use crate::meter::{LeaseRenewal, ParquetMeter, ReadMeter};
+use crate::skipping::{SelectiveColumns, is_equality};
 use crate::text_index::{TextConditions, skip_row_groups};
 use crate::{Place, SPLIT_COST_MIN, choice, places};
 
@@ -155,21 +159,25 @@ impl HybridSource {
             .with_searches(self.searches.clone())
     }
 
-    /// Whether the scan would decode all of a part's needed columns anyway, so that it may as well store them in the cache.
-    fn reads_whole(&self, file: &PartitionedFile) -> bool {
-        let Some(PartExtension(part)) = file.extension::<PartExtension>() else { return false };
-        let is_selective = |predicate| {
-            let schema = self.table_schema().table_schema();
-            self.filters_early(&predicate)
-                || file
-                    .statistics
-                    .as_ref()
-                    .is_none_or(|statistics| may_skip_most(&predicate, schema, &self.extracted, statistics))
-        };
-        self.demand().is_drained
-            && part.rows() >= self.batch_size as u64
-            && part.deleted_rows() * DELETED_FRACTION <= part.meta.rows
-            && !self.filter().is_some_and(is_selective)
+    /// Finds out whether the scan would decode all of a part's needed columns anyway, so that it may as well store them in the
+    /// cache. None if the plan already tells that it would not.
+    fn check_reads_whole(&self, file: &PartitionedFile) -> Option<BoxFuture<'static, bool>> {
+        let PartExtension(part) = file.extension()?;
+        if !self.demand().is_drained
+            || part.rows() < self.batch_size as u64
+            || part.deleted_rows() * DELETED_FRACTION > part.meta.rows
+        {
+            return None;
+        }
+        let Some(predicate) = self.filter() else { return Some(ready(true).boxed()) };
+        if self.filters_early(&predicate) {
+            return None;
+        }
+        let (def, schema) = (self.decoded.as_ref()?.def(), self.table_schema().table_schema());
+        let columns = SelectiveColumns::find(predicate, def, schema, file.statistics.as_ref()?).ok()?;
+        let mut reader = self.readers()?.create_reader(0, file.clone(), None, &ExecutionPlanMetricsSet::new()).ok()?;
+        // Parquet's reader reports what is wrong with the part.
+        Some(async move { matches!(columns.may_skip_most(reader.as_mut()).await, Ok(false)) }.boxed())
     }
 
     /// Whether filtering while decoding saves much. The rows that pass a join's filter usually lie in all pages, so a scan of few
@@ -188,8 +196,9 @@ impl HybridSource {
     /// left costs little.
     fn caches_hot_paths(&self) -> bool {
         let conjuncts = split_conjuncts(self.filter().as_slice());
-        self.decoded.as_ref().is_some_and(DecodedParts::keeps_hot)
-            && !conjuncts.iter().any(|conjunct| is_lookup(conjunct, &self.extracted))
+        let is_stored = |column: &Column| self.extracted.find(column.index()).is_none();
+        let is_lookup = |conjunct| is_equality(conjunct) && collect_columns(conjunct).iter().all(is_stored);
+        self.decoded.as_ref().is_some_and(DecodedParts::keeps_hot) && !conjuncts.iter().any(is_lookup)
     }
 
     /// This source with another inner one, as one of its own methods made it, which may need other columns.
@@ -400,7 +409,8 @@ impl HybridMorselizer {
 
     fn plan_part(&self, file: PartitionedFile) -> Result<Box<dyn MorselPlanner>> {
         let Some(decoded) = &self.source.decoded else { return self.readers.plan_part(None, file) };
-        match decoded.find(&file, self.readers.memory.need(), || !self.is_limited && self.source.reads_whole(&file)) {
+        let check_load = || if self.is_limited { None } else { self.source.check_reads_whole(&file) };
+        match decoded.find(&file, self.readers.memory.need(), &check_load) {
             Lookup::Ready(part) => self.readers.plan_part(part, file),
             Lookup::Loading(loading) => Ok(Box::new(LoadPlanner { loading, file, readers: self.readers.clone() })),
         }
