@@ -5,6 +5,7 @@
 //! columns of one snapshot describe the same rows.
 
 use std::hash::{BuildHasher, Hash, Hasher};
+use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, RecordBatch, UInt32Array};
@@ -14,6 +15,7 @@ use datafusion::common::{HashMap, Result, exec_datafusion_err};
 use datafusion::datasource::physical_plan::ParquetFileReaderFactory;
 use datafusion::physical_plan::metrics::ExecutionPlanMetricsSet;
 use futures::{StreamExt, TryStreamExt};
+use parquet::arrow::arrow_reader::{RowSelection, RowSelectionPolicy};
 use parquet::arrow::async_reader::AsyncFileReader;
 use parquet::arrow::{ParquetRecordBatchStreamBuilder, ProjectionMask};
 use sightline_functions::error::to_datafusion;
@@ -39,14 +41,15 @@ pub(super) struct ColumnRows {
     pub(super) distinct: f64,
 }
 
-/// Consecutive rows of a row group or of a hot chunk.
-struct Window {
+/// The windows of one row group or hot chunk. They are read together, because they share pages and a dictionary.
+struct Windows {
     source: Source,
-    start: usize,
-    rows: usize,
+    ranges: Vec<Range<usize>>,
 }
 
-#[derive(Clone)]
+/// The values of each window.
+type WindowValues = Box<dyn Iterator<Item = Result<ArrayRef>> + Send>;
+
 enum Source {
     RowGroup(Arc<Part>, usize),
     Hot(RecordBatch),
@@ -72,17 +75,20 @@ pub(super) async fn read_column(
     readers: &dyn ParquetFileReaderFactory,
 ) -> Result<Option<ColumnRows>> {
     let windows = choose_windows(snapshot)?;
-    let read_rows = windows.iter().map(|window| window.rows).sum::<usize>();
+    let read_rows = windows.iter().flat_map(|windows| &windows.ranges).map(Range::len).sum::<usize>();
     let stride = read_rows.div_ceil(SAMPLE_ROWS).max(1);
     let column = &snapshot.def.columns[position];
-    let reads = windows.iter().map(|window| read_window(window, column, position, readers)).collect::<Vec<_>>();
-    let mut arrays = futures::stream::iter(reads).buffered(CONCURRENT_READS);
+    let reads = windows.into_iter().map(|own| open_windows(own, column, position, readers)).collect::<Vec<_>>();
+    let mut sources = futures::stream::iter(reads).buffered(CONCURRENT_READS);
     let (mut counter, mut pieces) = (DistinctCounter::default(), Vec::new());
-    while let Some(array) = arrays.try_next().await? {
-        let Some(array) = array else { return Ok(None) };
-        counter.add_window(&array)?;
-        let rows = scatter_rows(array.len(), stride, pieces.len());
-        pieces.push(compact_array(take(&array, &rows, None)?)?);
+    while let Some(arrays) = sources.try_next().await? {
+        let Some(arrays) = arrays else { return Ok(None) };
+        for array in arrays {
+            let array = array?;
+            counter.add_window(&array)?;
+            let rows = scatter_rows(array.len(), stride, pieces.len());
+            pieces.push(compact_array(take(&array, &rows, None)?)?);
+        }
     }
     if pieces.is_empty() {
         return Ok(None);
@@ -107,7 +113,7 @@ fn scatter_rows(rows: usize, stride: usize, window: usize) -> UInt32Array {
     UInt32Array::from_iter_values(chosen.filter(|row| *row < rows).map(|row| row as u32))
 }
 
-fn choose_windows(snapshot: &TableSnapshot) -> Result<Vec<Window>> {
+fn choose_windows(snapshot: &TableSnapshot) -> Result<Vec<Windows>> {
     let hot = snapshot.hot().map_err(to_datafusion)?;
     let row_groups = snapshot.parts.iter().flat_map(|part| {
         let groups = part.meta.row_groups.iter().enumerate();
@@ -118,33 +124,39 @@ fn choose_windows(snapshot: &TableSnapshot) -> Result<Vec<Window>> {
     let mut targets = (0..WINDOWS).map(|n| n * last_row / (WINDOWS - 1)).peekable();
     let (mut windows, mut first_row) = (Vec::new(), 0);
     for (source, rows) in sources {
-        let mut previous = None;
+        let mut ranges = Vec::new();
         while let Some(target) = targets.next_if(|target| *target < first_row + rows) {
             let start = (target - first_row) / WINDOW_ROWS * WINDOW_ROWS;
-            if previous.replace(start) != Some(start) {
-                windows.push(Window { source: source.clone(), start, rows: WINDOW_ROWS.min(rows - start) });
-            }
+            ranges.push(start..rows.min(start + WINDOW_ROWS));
+        }
+        ranges.dedup();
+        if !ranges.is_empty() {
+            windows.push(Windows { source, ranges });
         }
         first_row += rows;
     }
     Ok(windows)
 }
 
-async fn read_window(
-    window: &Window,
+async fn open_windows(
+    Windows { source, ranges }: Windows,
     column: &ColumnDef,
     position: usize,
     readers: &dyn ParquetFileReaderFactory,
-) -> Result<Option<ArrayRef>> {
-    let (part, group) = match &window.source {
-        Source::Hot(chunk) => return Ok(Some(chunk.column(position).slice(window.start, window.rows))),
-        Source::RowGroup(part, group) => (part, *group),
+) -> Result<Option<WindowValues>> {
+    let (part, group) = match source {
+        Source::Hot(chunk) => {
+            let slice = move |rows: Range<usize>| Ok(chunk.column(position).slice(rows.start, rows.len()));
+            return Ok(Some(Box::new(ranges.into_iter().map(slice))));
+        }
+        Source::RowGroup(part, group) => (part, group),
     };
     if !part.meta.columns.iter().any(|stats| stats.column == column.id) {
         let value = missing_value(column).map_err(to_datafusion)?;
-        return Ok(Some(take(&value, &UInt32Array::from(vec![0; window.rows]), None)?));
+        let repeat = move |rows: Range<usize>| Ok(take(&value, &UInt32Array::from(vec![0; rows.len()]), None)?);
+        return Ok(Some(Box::new(ranges.into_iter().map(repeat))));
     }
-    let file = describe_file(part);
+    let file = describe_file(&part);
     let reader: Box<dyn AsyncFileReader> = readers.create_reader(0, file, None, &ExecutionPlanMetricsSet::new())?;
     let builder = ParquetRecordBatchStreamBuilder::new(reader).await?;
     let chunks = builder.metadata().row_groups().get(group).map_or(&[][..], |group| group.columns());
@@ -164,13 +176,16 @@ async fn read_window(
     let roots = shredding::Source::list_roots([&source]);
     let mask = ProjectionMask::roots(builder.parquet_schema(), roots.iter().copied());
     let builder = builder.with_projection(mask).with_row_groups(vec![group]).with_batch_size(WINDOW_ROWS);
-    let mut batches = builder.with_offset(window.start).with_limit(window.rows).build()?;
-    let batch = batches.try_next().await?.ok_or_else(|| exec_datafusion_err!("a row group has too few rows"))?;
-    source
-        .read(&roots, batch.columns())
-        .and_then(|values| converted(&values, &column.ty.arrow()))
-        .map(Some)
-        .map_err(to_datafusion)
+    let selection = RowSelection::from_consecutive_ranges(ranges.iter().cloned(), part.meta.row_groups[group] as usize);
+    let builder = builder.with_row_selection(selection).with_row_selection_policy(RowSelectionPolicy::Selectors);
+    let (mut batches, ty) = (builder.build()?.next_row_group().await?, column.ty.arrow());
+    // Only the last window of a row group can be short, so each batch is one window.
+    let decode = move |rows: Range<usize>| {
+        let batch = batches.as_mut().and_then(Iterator::next).transpose()?.filter(|b| b.num_rows() == rows.len());
+        let batch = batch.ok_or_else(|| exec_datafusion_err!("a row group has too few rows"))?;
+        source.read(&roots, batch.columns()).and_then(|values| converted(&values, &ty)).map_err(to_datafusion)
+    };
+    Ok(Some(Box::new(ranges.into_iter().map(decode))))
 }
 
 /// Counts in how many windows each value occurs. Counting rows instead would mistake clustered values for frequent ones.
@@ -186,7 +201,11 @@ impl DistinctCounter {
         self.windows += 1;
         let mut hashes = vec![0; array.len()];
         create_hashes([array], &RandomState::default(), &mut hashes)?;
-        for (_, hash) in hashes.into_iter().enumerate().filter(|(row, _)| array.is_valid(*row)) {
+        if let Some(nulls) = array.nulls() {
+            hashes = nulls.valid_indices().map(|row| hashes[row]).collect();
+        }
+        hashes.dedup();
+        for hash in hashes {
             let (last, count) = self.values.entry(hash).or_default();
             *count += u32::from(*last != self.windows);
             *last = self.windows;
