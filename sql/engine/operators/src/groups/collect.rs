@@ -230,7 +230,13 @@ impl Collector {
                 self.bypass_rows = rows_left;
             }
         }
-        self.flush_table()
+        let text_bytes = self.table.keys().text_bytes();
+        self.flush_table()?;
+        if self.unindexed.is_some() {
+            // The next table will be about as large, so this saves copying its keys as it grows.
+            self.table.keys().reserve_unindexed(groups + groups / 4, text_bytes + text_bytes / 4);
+        }
+        Ok(())
     }
 
     fn bypass(&mut self, columns: &[Column], inputs: &[Input], rows: usize) -> Result<()> {

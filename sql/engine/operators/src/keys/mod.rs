@@ -189,6 +189,11 @@ impl KeyTable {
         self.index.reserve(&self.stored, groups);
     }
 
+    /// Makes room for this many groups that will be [appended](KeyTable::append).
+    pub(crate) fn reserve_unindexed(&mut self, groups: usize, text_bytes: usize) {
+        self.stored.reserve(groups, text_bytes);
+    }
+
     /// Sets the group of each row that another table has encoded.
     pub(crate) fn intern_rows(&mut self, source: &KeyRows, rows: Range<usize>, groups: &mut Vec<usize>) {
         self.dense = None;

@@ -78,6 +78,13 @@ impl KeyRows {
         &self.text[row.checked_sub(1).map_or(0, |previous| self.ends[previous])..*end]
     }
 
+    /// Reads the first and the last byte of a row's text, so that the CPU fetches them.
+    #[inline]
+    pub(crate) fn touch_text(&self, row: usize) -> u8 {
+        let text = self.text(row);
+        text.first().zip(text.last()).map_or(0, |(first, last)| first | last)
+    }
+
     /// Sets the text of a row. No later row may have text yet.
     #[inline]
     pub(crate) fn push_text(&mut self, row: usize, text: &[u8]) {

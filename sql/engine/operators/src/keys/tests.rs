@@ -11,7 +11,8 @@ use proptest::prelude::*;
 use super::KeyTable;
 use super::coded::Keys;
 use super::column::Column;
-use super::rows::Layout;
+use super::hashed::{HashIndex, MISSING};
+use super::rows::{KeyRows, Layout};
 use crate::strategies::generate_batch;
 
 proptest! {
@@ -69,4 +70,24 @@ fn appended_codes_share_a_group_while_their_dictionary_stays() {
     let keys = layout.decode(&table.into_rows(), &[0, 1, 2, 3, 4]).unwrap();
     let expected = [Some("b"), Some("a text beyond twelve bytes"), None, Some("b"), Some("c")];
     assert!(keys[0].as_string_view().iter().eq(expected));
+}
+
+#[test]
+fn an_index_beyond_the_cache_finds_wide_keys_by_their_text() {
+    // Neighbouring keys differ only in their text.
+    let build_rows = |keys: &[usize]| {
+        let mut rows = KeyRows::with_capacity(7, keys.len());
+        for (row, key) in keys.iter().enumerate() {
+            rows.words.extend([0, 1, 2, *key as u64 / 2, 4, 5, 6]);
+            rows.push_text(row, format!("text {key}").as_bytes());
+        }
+        rows
+    };
+    let (mut index, mut stored, mut groups) = (HashIndex::new(1), KeyRows::with_capacity(7, 0), Vec::new());
+    let keys = Vec::from_iter((0..100_001).map(|row| row % 40_000));
+    index.intern(&mut stored, &build_rows(&keys), 0..keys.len(), &mut groups);
+    assert_eq!(groups, keys);
+    let mut found = Vec::new();
+    index.find(&stored, &build_rows(&Vec::from_iter(39_800..40_100)), &mut found);
+    assert_eq!(found, Vec::from_iter((39_800..40_000).chain([MISSING; 100])));
 }
