@@ -7,7 +7,8 @@
 //!
 //! If any thread runs out of memory, all buckets go to 16 files. One thread then divides each file again, with another
 //! seed. DataFusion's sort takes a file that is dominated by one cluster, and a job that is too large to sort in
-//! memory.
+//! memory. It uses all memory that is free, so a second one could not start. While a thread runs one, the others pass
+//! theirs on to it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -46,6 +47,8 @@ struct Run {
     sort: Arc<ClusterSort>,
     execution: Arc<Execution>,
     spills: SpillManager,
+    /// The inputs that wait for DataFusion's sort. None while no thread is running one.
+    fallbacks: Mutex<Option<Vec<Batches>>>,
 }
 
 enum Task {
@@ -67,7 +70,7 @@ impl Operator for ClusterSort {
 
     fn create_streams(self: Arc<Self>, execution: &Arc<Execution>) -> Vec<Batches> {
         let spills = execution.create_spill_manager();
-        let run = Arc::new(Run { sort: self, execution: execution.clone(), spills });
+        let run = Arc::new(Run { sort: self, execution: execution.clone(), spills, fallbacks: Mutex::default() });
         let tasks = collect_input(run.clone()).map_ok(|tasks| Arc::new(Mutex::new(tasks))).map_err(Arc::new);
         let tasks = tasks.boxed().shared();
         let create_stream = |_| {
@@ -75,7 +78,7 @@ impl Operator for ClusterSort {
             defer(async move {
                 let shared = tasks.await.map_err(DataFusionError::Shared)?;
                 let memory = run.execution.allot_memory("sort", 2 * LIMIT_FRACTION * run.execution.outputs);
-                let worker = Worker { run, shared, own: Vec::new(), memory };
+                let worker = Worker { run, shared, own: Vec::new(), memory, runs_fallbacks: false };
                 let streams = try_unfold(worker, |mut worker| async move {
                     Result::<_>::Ok(worker.sort_next().await?.map(|batches| (batches, worker)))
                 });
@@ -199,6 +202,7 @@ struct Worker {
     own: Vec<Task>,
     /// For the bucket that is being sorted or read.
     memory: Allotment,
+    runs_fallbacks: bool,
 }
 
 impl Worker {
@@ -207,6 +211,10 @@ impl Worker {
         loop {
             self.memory.resize(0);
             tokio::task::yield_now().await;
+            if let Some(unsorted) = self.take_fallback() {
+                let sort = SortExec::new(run.sort.order.clone(), run.execution.create_leaf(vec![unsorted]));
+                return run.execution.run_fallback(Arc::new(sort), 0).map(Some);
+            }
             let Some(task) = self.own.pop().or_else(|| self.shared.lock().pop()) else { return Ok(None) };
             let unsorted = match task {
                 Task::Sort(job, held) => {
@@ -223,8 +231,19 @@ impl Worker {
                 }
                 Task::SortFiles(files) => files.read(&run.spills),
             };
-            let sort = SortExec::new(run.sort.order.clone(), run.execution.create_leaf(vec![unsorted]));
-            return run.execution.run_fallback(Arc::new(sort), 0).map(Some);
+            let mut fallbacks = run.fallbacks.lock();
+            self.runs_fallbacks = fallbacks.is_none();
+            fallbacks.get_or_insert_default().push(unsorted);
         }
+    }
+
+    /// The next input for DataFusion's sort, if this thread runs them. With none left, it gives up that role.
+    fn take_fallback(&mut self) -> Option<Batches> {
+        let mut fallbacks = self.runs_fallbacks.then(|| self.run.fallbacks.lock())?;
+        let next = fallbacks.as_mut().and_then(Vec::pop);
+        if next.is_none() {
+            (*fallbacks, self.runs_fallbacks) = (None, false);
+        }
+        next
     }
 }
