@@ -1,12 +1,12 @@
 //! Returns freed memory to the system at once while the process is near `memory_limit`.
 //!
-//! mimalloc waits a second before it does, which saves page faults. A sort or an aggregate frees more in that time than
+//! Otherwise mimalloc waits [`PURGE_DELAY_MS`], which saves page faults. A sort or an aggregate frees more in that time than
 //! the 30% that the process may exceed its limit by.
 //!
 //! Transparent huge pages are off near the limit. With them, touching one returned page brings back the 2 MiB around it, and
 //! mimalloc does not return those again.
 
-use std::ffi::{c_int, c_ulong};
+use std::ffi::{c_int, c_long, c_ulong};
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -22,17 +22,21 @@ const HUGE_PAGES_ROOM_BYTES: u64 = 512 << 20;
 /// Faster than a process can fault in new pages; it determines when the threshold can be reached at the earliest.
 const GROWTH_BYTES_PER_MS: u64 = 2 << 20;
 const PAUSE_MS: std::ops::RangeInclusive<u64> = 5..=500;
+/// With mimalloc's default of one second, the queries of one dashboard fault in the same memory again and again.
+const PURGE_DELAY_MS: c_long = 10_000;
 
+const MI_OPTION_PURGE_DELAY: c_int = 15;
 const PR_SET_THP_DISABLE: c_int = 41;
 const PR_GET_THP_DISABLE: c_int = 42;
 
 #[expect(unsafe_code, reason = "no dependency wraps these functions")]
 unsafe extern "C" {
     safe fn mi_collect(force: bool);
+    safe fn mi_option_set_default(option: c_int, value: c_long);
     fn prctl(option: c_int, ...) -> c_int;
 }
 
-/// Calls `prctl` with one of the two options above.
+/// Calls `prctl` with one of its two options above.
 #[expect(unsafe_code, reason = "other options of prctl take pointers")]
 fn control_huge_pages(option: c_int, is_disabled: bool) -> c_int {
     let unused: c_ulong = 0;
@@ -42,6 +46,7 @@ fn control_huge_pages(option: c_int, is_disabled: bool) -> c_int {
 
 /// Starts the thread that watches the size of the process. It ends when the engine is dropped.
 pub(crate) fn start_purging(engine: Weak<Engine>, memory_limit: u64) -> Result<()> {
+    mi_option_set_default(MI_OPTION_PURGE_DELAY, PURGE_DELAY_MS);
     let [lowest, highest] = THRESHOLD_PERCENT.map(|percent| memory_limit / 100 * percent);
     let threshold = memory_limit.saturating_sub(ROOM_BYTES).clamp(lowest, highest);
     // If whoever started the process has turned them off, they stay off.
