@@ -27,6 +27,12 @@ thread_local! {
     static BETWEEN: RefCell<Known> = RefCell::default();
 }
 
+/// `==` for strings that are often empty. Those have a dangling pointer, for which glibc's `memcmp` takes 150 ns on some CPUs.
+#[inline]
+pub(super) fn is_same_text(a: &str, b: &str) -> bool {
+    a.len() == b.len() && (a.is_empty() || a == b)
+}
+
 /// Compiled expressions of one batch.
 pub(crate) struct Patterns {
     known: RefCell<Known>,
@@ -54,8 +60,8 @@ impl Patterns {
     pub(crate) fn get(&self, pattern: &str, flags: &str) -> Result<Rc<Pattern>, FunctionError> {
         check_stop()?;
         if let Some((text, with, last)) = &*self.last.borrow()
-            && text == pattern
-            && with == flags
+            && is_same_text(text, pattern)
+            && is_same_text(with, flags)
         {
             return Ok(last.clone());
         }

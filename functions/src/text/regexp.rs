@@ -12,7 +12,7 @@ use regex::{CaptureLocations, Regex};
 use sightline_types::function_error::FunctionError;
 
 use super::anchored_regex::Front;
-use super::pattern::{Found, Pattern, Patterns, compile};
+use super::pattern::{Found, Pattern, Patterns, compile, is_same_text};
 use crate::error::refuse;
 use crate::interrupt::check_stop;
 use crate::udf::{Call, Form, Function, Type, check_text};
@@ -336,7 +336,7 @@ impl Replacer {
     }
 
     fn is_of(&self, pattern: &str, flags: &str, with: &str) -> bool {
-        self.pattern == pattern && self.flags == flags && self.with == with
+        is_same_text(&self.pattern, pattern) && is_same_text(&self.flags, flags) && is_same_text(&self.with, with)
     }
 }
 
