@@ -60,7 +60,7 @@ impl Database {
         Session::connect_with(&self.state, startup, login)
     }
 
-    /// Runs a fragment of another node's query, and sends the result.
+    /// Answers another node's request that belongs to a distributed query.
     ///
     /// # Errors
     /// 08006 if that node has closed the channel.

@@ -1,4 +1,4 @@
-//! Carries fragments of queries over peer streams. A stream serves one request at a time, and is reused to save handshakes.
+//! Carries the messages of distributed queries over peer streams. A stream serves one request at a time, and is reused to save handshakes.
 
 use std::collections::HashMap;
 use std::io;
@@ -17,14 +17,15 @@ use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::AsyncReadExt;
 use tokio::runtime::Handle;
 
-const SERVICE: &str = "fragments";
+/// Earlier releases speak another protocol under the name "fragments". Each refuses the other's, whose query then runs without it.
+const SERVICE: &str = "stages";
 /// Nodes exchange reports twice a second, so one that is silent for this long is lost.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 const SILENCE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// A home reuses a stream for this long. The worker waits twice as long for the next request.
 const IDLE_MAX: Duration = Duration::from_secs(30);
-/// For each worker.
-const IDLE_STREAMS_MAX: usize = 8;
+/// For each other node. A query takes one, and one more for each of its stages.
+const IDLE_STREAMS_MAX: usize = 32;
 
 type IdleStreams = Mutex<HashMap<NodeId, Vec<(PeerStream, Instant)>>>;
 

@@ -125,6 +125,11 @@ pub struct Definitions {
 }
 
 impl Definitions {
+    /// Whether one is an unchanged clone of the other.
+    pub fn is_clone_of(&self, other: &Definitions) -> bool {
+        self.by_id.ptr_eq(&other.by_id)
+    }
+
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }

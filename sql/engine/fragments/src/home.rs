@@ -1,66 +1,54 @@
-//! Decides at a query's home which fragments are distributed, and plans the query around them.
+//! Plans a query at its home for several nodes: its stages, each node's shares, and the requests to the workers.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
-use arrow::datatypes::{Schema, SchemaRef};
-use datafusion::catalog::{Session, TableProvider};
-use datafusion::common::stats::Precision;
-use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
-use datafusion::common::{Result as PlanResult, Statistics};
+use datafusion::common::Result as PlanResult;
+use datafusion::common::tree_node::Transformed;
 use datafusion::datasource::provider_as_source;
-use datafusion::logical_expr::{Expr, LogicalPlan, Sort, TableScanBuilder, TableType};
-use datafusion::physical_expr::expressions::Column;
-use datafusion::physical_plan::aggregates::AggregateExec;
-use datafusion::physical_plan::execution_plan::replace_children_if_necessary;
-use datafusion::physical_plan::statistics::{StatisticsArgs, StatisticsContext};
+use datafusion::logical_expr::LogicalPlan;
+use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
 use futures::future::BoxFuture;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
-use sightline_macros::async_impl;
 use sightline_passes::walk::Walk;
 use sightline_plan::distribute::Source;
-use sightline_plan::refine::refine;
+use sightline_plan::execute::count_table_rows;
+use sightline_plan::interrupt::await_planning;
 use sightline_plan::runtime::CachedSessionState;
 use sightline_storage::cluster::NodeId;
-use sightline_storage::snapshot::TableSnapshot;
-use sightline_types::error::Result;
+use sightline_storage::parts::Part;
+use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
+use sightline_types::error::{Error, Result, SqlState};
 
-use crate::Fragments;
-use crate::fingerprint::{hash_fragment, hash_types};
-use crate::fragment::{Finder, Fragment, Scan, runs_inputs_once};
-use crate::gather::{GatherExec, show_local_shares};
-use crate::physical::{Plan, SharePlan, find_partial, plan_share};
-use crate::protocol::{Request, Statement, TableRows};
-use crate::remote::{Job, REDUCTION_MIN, Remote, list_tables};
+use crate::codec::functions::Functions;
+use crate::codec::plan::{Node, encode_plan};
+use crate::coordinator::Attempt;
+use crate::placement::Placer;
+use crate::protocol::{Open, Request, StageMessage, TableRows, describe_version};
+use crate::query_exec::DistributedQueryExec;
+use crate::runtime::link::TaskSummary;
 use crate::shares::{Share, divide_evenly, divide_in_order};
+use crate::stage::{Stage, find_table};
 use crate::statement::{describe_statement, plan_at_home};
-use crate::tables::{HOT_BYTES_MAX, assemble_table, can_describe, replace_parts};
+use crate::tables::{HOT_BYTES_MAX, assemble_table, describe_rows, replace_parts};
+use crate::task::plan_task;
+use crate::transport::FRAME_BYTES_MAX;
+use crate::{Fragments, Plan};
 
 /// A smaller share is read in about the time that it takes to ask another node.
 const SHARE_ROWS_MIN: u64 = 500_000;
-/// Every node reads the other tables whole, so the split one must be this many times larger than all of them.
-const SPLIT_FACTOR_MIN: u64 = 2;
-/// A worker plans the statement once for each.
-const FRAGMENTS_MAX: usize = 4;
-/// A forced fragment of fewer rows returns them in the order of one node.
+/// A forced query of fewer rows returns them in the order of one node.
 const ORDERED_ROWS_MAX: u64 = 100_000;
 
-/// A fragment that is worth distributing.
-struct Choice {
-    /// The position of its root among the nodes that a walk of the plan visits.
-    position: usize,
-    fragment: Fragment,
-    split: usize,
-    /// Rows of the split table that its filters do not rule out.
-    rows: u64,
-}
-
-struct Planner<'a> {
-    ctx: &'a Arc<QueryContext>,
-    fragments: Arc<Fragments>,
-    state: &'a Arc<CachedSessionState>,
-    is_forced: bool,
+/// A query that may be distributed.
+pub(crate) struct Query {
+    pub ctx: Arc<QueryContext>,
+    source: Source,
+    /// Refined, and for one node.
+    plan: LogicalPlan,
+    state: Arc<CachedSessionState>,
 }
 
 /// Implements [`Distributor`](sightline_plan::distribute::Distributor).
@@ -71,281 +59,172 @@ pub(crate) fn distribute_query<'a>(
     state: &'a Arc<CachedSessionState>,
 ) -> BoxFuture<'a, Option<Plan>> {
     Box::pin(async move {
-        let planner = Planner { ctx, fragments: ctx.database.share_extension(), state, is_forced: source.is_forced };
+        let query = Query { ctx: ctx.clone(), source: source.clone(), plan: plan.clone(), state: state.clone() };
+        let (attempt, plans) = query.try_plan(&[]).await?;
+        Some(Arc::new(DistributedQueryExec::new(query, attempt, plans)) as Plan)
+    })
+}
+
+impl Query {
+    /// Returns an attempt without the `excluded` nodes, with the home's own plan and then its task of each stage. None if the
+    /// query is to run at the home alone.
+    pub(crate) async fn try_plan(&self, excluded: &[NodeId]) -> Option<(Attempt, Vec<Plan>)> {
         // An error in the query itself comes up again when it is planned for one node.
-        planner.plan_query(source, plan).await.unwrap_or_else(|error| {
+        await_planning(&self.ctx, Box::pin(self.plan_attempt(excluded))).await.unwrap_or_else(|error| {
             tracing::debug!(code = %error.code(), "a query could not be distributed");
             None
         })
-    })
-}
-
-impl Planner<'_> {
-    async fn plan_query(&self, source: &Source, original: &LogicalPlan) -> Result<Option<Plan>> {
-        let Planner { ctx, state, .. } = *self;
-        // Workers know only the committed catalog.
-        let committed = ctx.database.engine.snapshot(ctx.identity.tenant)?;
-        if !Arc::ptr_eq(&committed.catalog, &ctx.snapshot.catalog) || self.choose_fragments(original)?.is_empty() {
-            return Ok(None);
-        }
-        let workers = self.fragments.list_workers(&ctx.database, ctx.identity.tenant, self.is_forced)?;
-        if workers.is_empty() {
-            return Ok(None);
-        }
-        let Some(plan) = plan_at_home(ctx, source).await? else { return Ok(None) };
-        if hash_types(plan.schema().as_arrow()) != hash_types(original.schema().as_arrow()) {
-            return Ok(None);
-        }
-        let statement = describe_statement(ctx, source)?;
-        let mut replacements = Vec::new();
-        for choice in self.choose_fragments(&plan)? {
-            let position = choice.position;
-            let replacement = Box::pin(self.plan_fragment(choice, &workers, &statement)).await;
-            replacements.push((position, replacement.map_err(from_datafusion)?));
-        }
-        if replacements.iter().all(|(_, replacement)| replacement.is_none()) {
-            return Ok(None);
-        }
-        let plan = refine(ctx, &state.state, self.replace_fragments(plan, replacements).map_err(from_datafusion)?)?;
-        let physical = state.state.query_planner().create_physical_plan(&plan, &state.state).await;
-        physical.and_then(show_local_shares).map(Some).map_err(from_datafusion)
     }
 
-    /// The outermost fragments that are worth distributing.
-    fn choose_fragments(&self, plan: &LogicalPlan) -> Result<Vec<Choice>> {
-        let (mut finder, mut choices, mut position) = (Finder::default(), Vec::new(), 0);
-        let visited = plan.apply(|node| {
-            position += 1;
-            if let Some(fragment) = finder.visit(node)
-                && let Some((split, rows)) = self.choose_split(&fragment)?
-            {
-                choices.push(Choice { position, fragment, split, rows });
-                return Ok(if choices.len() < FRAGMENTS_MAX {
-                    TreeNodeRecursion::Jump
-                } else {
-                    TreeNodeRecursion::Stop
-                });
+    pub(crate) async fn plan_locally(&self) -> Result<Plan> {
+        await_planning(&self.ctx, self.create_operators(&self.plan)).await
+    }
+
+    async fn create_operators(&self, plan: &LogicalPlan) -> Result<Plan> {
+        let state = &self.state.state;
+        state.query_planner().create_physical_plan(plan, state).await.map_err(from_datafusion)
+    }
+
+    async fn plan_attempt(&self, excluded: &[NodeId]) -> Result<Option<(Attempt, Vec<Plan>)>> {
+        let (ctx, is_forced) = (&self.ctx, self.source.is_forced);
+        let (database, rows) = (&ctx.database, count_table_rows(&self.plan).map_err(from_datafusion)?);
+        let mut nodes = Fragments::of(database).list_workers(database, ctx.identity.tenant, is_forced)?;
+        nodes.retain(|node| !excluded.contains(node));
+        nodes.truncate(if is_forced { usize::MAX } else { (rows / SHARE_ROWS_MIN).saturating_sub(1) as usize });
+        nodes.push(database.engine.node());
+        // Workers know only the committed catalog, and make functions from its types and definitions.
+        let committed = database.engine.snapshot(ctx.identity.tenant)?;
+        let (known, own) = (&committed.catalog, &ctx.snapshot.catalog);
+        let is_alike = Arc::ptr_eq(known, own) || (known.types == own.types && known.definitions.is_clone_of(&own.definitions));
+        if nodes.len() == 1 || !is_alike {
+            return Ok(None);
+        }
+        let is_ordered = is_forced && rows < ORDERED_ROWS_MAX;
+        let place = |functions: Option<&Functions>| {
+            let (state, committed, nodes) = (&self.state.state, &*committed, nodes.len());
+            let placer = Placer { ctx, state, committed, nodes, is_forced, is_ordered, functions };
+            placer.cut_plan(&self.plan).map_err(from_datafusion)
+        };
+        // The text is planned again only for a query that would gain.
+        let Some((_, hoped)) = place(None)? else { return Ok(None) };
+        let functions = self.collect_functions(&hoped, &committed).await?;
+        let Some((root, stages)) = place(Some(&functions))? else { return Ok(None) };
+        let layout = Layout { query: self, committed: &committed, nodes: &nodes, is_ordered };
+        let (attempt, mut plans) = layout.plan_stages(&stages, &functions).await?;
+        plans.insert(0, self.create_operators(&root).await?);
+        Ok(Some((attempt, plans)))
+    }
+
+    /// The functions that workers will have.
+    async fn collect_functions(&self, stages: &[Arc<Stage>], committed: &Arc<TenantSnapshot>) -> Result<Functions> {
+        let registered = Functions::new(&self.ctx, None).map_err(from_datafusion)?;
+        let needs_text = |stage: &Arc<Stage>| {
+            let nodes = || encode_plan(&stage.plan, stages, &registered);
+            stage.is_spread && nodes().ok().is_none_or(|nodes| nodes.iter().any(Node::needs_text))
+        };
+        if !stages.iter().any(needs_text) {
+            return Ok(registered);
+        }
+        let plan = plan_at_home(&self.ctx, committed, &self.source).await.ok().flatten();
+        Functions::new(&self.ctx, plan.as_ref()).map_err(from_datafusion)
+    }
+}
+
+/// Divides the stages of a query among nodes.
+struct Layout<'a> {
+    query: &'a Query,
+    committed: &'a TenantSnapshot,
+    /// The home is the last.
+    nodes: &'a [NodeId],
+    is_ordered: bool,
+}
+
+/// The scans of one stage on one node.
+#[derive(Clone, Default)]
+struct Assignment {
+    /// Empty for the home.
+    scans: Vec<TableRows>,
+    rows: Option<u64>,
+}
+
+impl Layout<'_> {
+    async fn plan_stages(&self, stages: &[Arc<Stage>], functions: &Functions) -> Result<(Attempt, Vec<Plan>)> {
+        let Query { ctx, source, state, .. } = self.query;
+        let (mut links, mut plans, mut messages) = (Vec::new(), Vec::new(), Vec::new());
+        let mut scans = vec![Vec::new(); self.nodes.len() - 1];
+        for (position, stage) in stages.iter().enumerate() {
+            let (own, assignments) = self.divide_stage(stage).map_err(from_datafusion)?;
+            let task = plan_task(stage, &stages[..position], Some(own), None, &state.state).await.map_err(from_datafusion)?;
+            let summarize = |(&node, given): (_, &Assignment)| TaskSummary { node, table_rows: given.rows, report: None };
+            let first = if stage.is_spread { 0 } else { self.nodes.len() - 1 };
+            *task.link.tasks.lock() = self.nodes.iter().zip(&assignments).skip(first).map(summarize).collect();
+            scans.iter_mut().zip(assignments).for_each(|(scans, assignment)| scans.extend(assignment.scans));
+            messages.push(StageMessage::new(stage, stages, &task.link.schema, functions).map_err(from_datafusion)?);
+            plans.extend(task.plan);
+            links.push(task.link);
+        }
+        let needs_text = messages.iter().any(StageMessage::needs_text);
+        let mut open = Open {
+            version: describe_version(&ctx.database),
+            id: uuid::Uuid::new_v4().as_u64_pair().1,
+            statement: describe_statement(ctx, self.committed, needs_text.then_some(source))?,
+            nodes: self.nodes.iter().map(|node| node.0).collect(),
+            is_ordered: self.is_ordered,
+            stages: messages,
+            ..Open::default()
+        };
+        open.set_parallelism(state.parallelism.into());
+        let encode = |scans| Request::Open(Box::new(Open { scans, ..open.clone() })).to_frame();
+        let requests = scans.into_iter().map(encode).collect::<Vec<_>>();
+        if requests.iter().any(|request| request.len() > FRAME_BYTES_MAX) {
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "the request is too large"));
+        }
+        let (nodes, is_ordered) = (self.nodes.to_vec(), self.is_ordered);
+        Ok((Attempt { id: open.id, nodes, is_ordered, links, requests, failed: Arc::default() }, plans))
+    }
+
+    /// Returns the stage's plan with the home's shares, and what each node reads.
+    fn divide_stage(&self, stage: &Stage) -> PlanResult<(LogicalPlan, Vec<Assignment>)> {
+        let mut assignments = vec![Assignment::default(); self.nodes.len()];
+        if !stage.is_spread {
+            return Ok((stage.plan.clone(), assignments));
+        }
+        let divided = stage.plan.clone().transform_up(|node| {
+            let LogicalPlan::TableScan(mut scan) = node else { return Ok(Transformed::no(node)) };
+            let table = find_table(&scan).expect("only tables are spread");
+            let parts = table.kept_parts(&self.query.state.state, &unnormalize_cols(scan.filters.iter().cloned()))?;
+            let (shares, own) = self.divide_table(table.snapshot(), parts).map_err(to_datafusion)?;
+            let sizes = shares.iter().map(Share::count_rows).chain([own.rows()]);
+            assignments.iter_mut().zip(sizes).for_each(|(given, rows)| *given.rows.get_or_insert(0) += rows);
+            for (given, share) in assignments.iter_mut().zip(&shares) {
+                given.scans.push(describe_rows(table.snapshot(), share).map_err(to_datafusion)?);
             }
-            Ok(if self.descends(node) { TreeNodeRecursion::Continue } else { TreeNodeRecursion::Jump })
+            scan.source = provider_as_source(table.with_snapshot(own));
+            Ok(Transformed::yes(LogicalPlan::TableScan(scan)))
         });
-        visited.map_err(from_datafusion)?;
-        Ok(choices)
+        Ok((divided?.data, assignments))
     }
 
-    /// Whether fragments are looked for below a node. Joins are not reordered around a fragment, whose size is unknown.
-    fn descends(&self, node: &LogicalPlan) -> bool {
-        runs_inputs_once(node) && (self.is_forced || count_joins(node) < 2)
-    }
-
-    /// Positions are those of `choose_fragments`, in ascending order.
-    fn replace_fragments(
-        &self,
-        plan: LogicalPlan,
-        replacements: Vec<(usize, Option<LogicalPlan>)>,
-    ) -> PlanResult<LogicalPlan> {
-        let (mut replacements, mut position) = (replacements.into_iter().peekable(), 0);
-        let replaced = plan.transform_down(|node| {
-            position += 1;
-            Ok(match replacements.next_if(|(wanted, _)| *wanted == position) {
-                Some((_, Some(replacement))) => Transformed::new(replacement, true, TreeNodeRecursion::Jump),
-                None if self.descends(&node) => Transformed::no(node),
-                _ => Transformed::new(node, false, TreeNodeRecursion::Jump),
-            })
-        });
-        Ok(replaced?.data)
-    }
-
-    /// The largest scan that can be split, and its rows.
-    fn choose_split(&self, fragment: &Fragment) -> PlanResult<Option<(usize, u64)>> {
-        let count_rows = |scan: &Scan| match scan.table.snapshot().rows() {
-            rows if self.is_forced || rows < SHARE_ROWS_MIN => Ok(rows),
-            _ => scan.table.rows_left(&self.state.state, &scan.filters),
-        };
-        let sizes = fragment.scans.iter().map(count_rows).collect::<PlanResult<Vec<_>>>()?;
-        let splittable = (0..sizes.len()).filter(|&n| fragment.scans[n].split_key.is_some());
-        let Some(split) = splittable.max_by_key(|&n| sizes[n]) else { return Ok(None) };
-        let (rows, other_rows) = (sizes[split], sizes.iter().sum::<u64>() - sizes[split]);
-        let is_possible = (0..sizes.len()).all(|n| n == split || can_describe(fragment.scans[n].table.snapshot()));
-        let is_profitable = || {
-            rows >= (2 * SHARE_ROWS_MIN).max(SPLIT_FACTOR_MIN * other_rows)
-                && !is_answered_by_statistics(&fragment.plan)
-                && !self.fragments.is_unprofitable(hash_fragment(&fragment.plan))
-        };
-        Ok((is_possible && rows > 0 && (self.is_forced || is_profitable())).then_some((split, rows)))
-    }
-
-    /// Returns what takes the place of the fragment, or none if it stays at home after all.
-    async fn plan_fragment(
-        &self,
-        choice: Choice,
-        workers: &[NodeId],
-        statement: &Statement,
-    ) -> PlanResult<Option<LogicalPlan>> {
-        let Choice { fragment, split, rows, position: _ } = choice;
-        let (database, scan) = (&self.ctx.database, &fragment.scans[split]);
-        let wanted = if self.is_forced { workers.len() } else { (rows / SHARE_ROWS_MIN - 1) as usize };
-        let is_ordered = rows < ORDERED_ROWS_MAX;
-        let nodes = workers.iter().copied().take(wanted).chain([database.engine.node()]).collect::<Vec<_>>();
-        // Floats round as on one node only if one node adds them all.
-        let cuts = if is_ordered && aggregates_floats(&fragment.plan) { 1 } else { nodes.len() };
-        let (shares, own) = self.divide_table(scan, &nodes, is_ordered.then_some(cuts))?;
-        let shares = nodes.into_iter().zip(shares).filter(|(_, share)| share.count_rows() > 0).collect::<Vec<_>>();
-        if shares.is_empty() {
-            return Ok(None);
-        }
-        let label = format!("table={}, home=[node {}: {} rows]", own.def.name, database.engine.node(), own.rows());
-        let own_rows = own.rows();
-        let local = fragment.replace_tables(list_tables(&fragment, split, own))?;
-        let SharePlan { plan: local, merge } = plan_share(self.ctx, fragment.kind, local, &self.state.state).await?;
-        let estimate = estimate_rows(&local)?;
-        let has_large_result = match merge.as_ref().and_then(find_partial) {
-            Some(partial) => has_large_state(partial, own_rows)?,
-            None => estimate.is_none_or(|estimate| estimate as u64 > own_rows / REDUCTION_MIN),
-        };
-        if has_large_result && !self.is_forced {
-            return Ok(None);
-        }
-        let request = Request {
-            version: database.options.version.clone(),
-            statement: statement.clone(),
-            fingerprint: hash_fragment(&fragment.plan),
-            split_key: scan.split_key.expect("the scan was chosen by its key"),
-            output_types: hash_types(&local.schema()),
-            share: TableRows::default(),
-            tables: Vec::new(),
-        };
-        let mut statistics = Statistics::new_unknown(&local.schema());
-        if let Some(estimate) = estimate {
-            statistics.num_rows = Precision::Inexact(estimate.max(1).saturating_mul(shares.len() + 1));
-        }
-        let (fragments, state, schema) = (self.fragments.clone(), self.state.clone(), local.schema());
-        let job = Arc::new(Job { ctx: self.ctx.clone(), fragments, fragment, split, state, schema, request });
-        let remotes = shares.into_iter().map(|(node, share)| Remote::new(job.clone(), node, share)).collect();
-        let gather: Plan = Arc::new(GatherExec::new(label, remotes, local, is_ordered, statistics));
-        let physical = match merge {
-            Some(merge) => replace_children_if_necessary(merge, vec![gather])?,
-            None => gather,
-        };
-        wrap_physical(&job.fragment.plan, physical).map(Some)
-    }
-
-    /// Returns the workers' shares, and the rows that remain for the home, which is the last node. With
-    /// `consecutive`, that many nodes get consecutive rows.
-    fn divide_table(
-        &self,
-        scan: &Scan,
-        nodes: &[NodeId],
-        consecutive: Option<usize>,
-    ) -> PlanResult<(Vec<Share>, Arc<TableSnapshot>)> {
-        let table = scan.table.snapshot();
-        let parts = scan.table.kept_parts(&self.state.state, &scan.filters)?;
-        let divide = || {
-            // Sending hot rows costs more than scanning them.
-            let sends_hot = self.is_forced && table.hot_bytes() <= HOT_BYTES_MAX;
+    /// Returns the workers' shares, and the rows that remain for the home.
+    fn divide_table(&self, table: &TableSnapshot, parts: Vec<Arc<Part>>) -> Result<(Vec<Share>, Arc<TableSnapshot>)> {
+        // Only the home has the parts of an open transaction, or those that were merged since an old snapshot.
+        let current = self.committed.tables.get(&table.def.id).into_iter().flat_map(|current| current.parts.iter());
+        let current = current.map(|part| part.meta.path.as_str()).collect::<HashSet<_>>();
+        let (parts, private): (Vec<_>, Vec<_>) = parts.into_iter().partition(|part| current.contains(&*part.meta.path));
+        // Sending hot rows costs more than scanning them.
+        let sends_hot = self.query.source.is_forced && table.hot_bytes() <= HOT_BYTES_MAX;
+        let mut shares = if self.is_ordered || parts.is_empty() {
             let hot = if sends_hot { table.hot()? } else { Arc::default() };
-            let mut shares = match consecutive.or(parts.is_empty().then_some(nodes.len())) {
-                Some(count) => divide_in_order(&parts, &hot, count)?,
-                None => divide_evenly(&parts, nodes, table.hot_rows())?,
-            };
-            shares.resize(nodes.len(), Share::default());
-            let own = shares.pop().expect("the home has a share");
-            let own = match shares.iter().all(|share| share.hot.is_empty()) {
-                true => replace_parts(TableSnapshot::clone(table), own.parts),
-                false => assemble_table(table, own.parts, own.hot)?,
-            };
-            Ok((shares, own))
+            divide_in_order(&parts, &hot, self.nodes.len())?
+        } else {
+            divide_evenly(&parts, self.nodes, table.hot_rows() + private.iter().map(|part| part.rows()).sum::<u64>())?
         };
-        divide().map_err(to_datafusion)
-    }
-}
-
-fn aggregates_floats(plan: &LogicalPlan) -> bool {
-    let LogicalPlan::Aggregate(aggregate) = plan else { return false };
-    aggregate.schema.fields().iter().rev().take(aggregate.aggr_expr.len()).any(|field| field.data_type().is_floating())
-}
-
-/// The joins in the tree of joins whose root this node is.
-fn count_joins(root: &LogicalPlan) -> usize {
-    let (mut count, mut pending) = (0, Vec::from_iter(Some(root).filter(|root| matches!(root, LogicalPlan::Join(_)))));
-    while let Some(node) = pending.pop() {
-        count += usize::from(matches!(node, LogicalPlan::Join(_)));
-        if matches!(node, LogicalPlan::Join(_) | LogicalPlan::Projection(_) | LogicalPlan::Filter(_)) {
-            pending.extend(node.inputs());
-        }
-    }
-    count
-}
-
-/// Whether it only asks for counts and extremes of a whole table, which need no scan.
-fn is_answered_by_statistics(plan: &LogicalPlan) -> bool {
-    let LogicalPlan::Aggregate(aggregate) = plan else { return false };
-    let mut input = aggregate.input.as_ref();
-    while let LogicalPlan::SubqueryAlias(alias) = input {
-        input = &alias.input;
-    }
-    let is_known = |call: &Expr| match call.clone().unalias_nested().data {
-        Expr::AggregateFunction(call) => {
-            ["count", "min", "max"].contains(&call.func.name())
-                && !call.params.distinct
-                && call.params.filter.is_none()
-                && matches!(call.params.args[..], [Expr::Column(_) | Expr::Literal(..)])
-        }
-        _ => false,
-    };
-    aggregate.group_expr.is_empty()
-        && matches!(input, LogicalPlan::TableScan(_))
-        && aggregate.aggr_expr.iter().all(is_known)
-}
-
-fn compute_statistics(plan: &Plan) -> PlanResult<Arc<Statistics>> {
-    StatisticsContext::new().compute(plan.as_ref(), &StatisticsArgs::new())
-}
-
-fn estimate_rows(plan: &Plan) -> PlanResult<Option<usize>> {
-    Ok(compute_statistics(plan)?.num_rows.get_value().copied())
-}
-
-/// Whether the partial states are known to be about as large as the input.
-fn has_large_state(partial: &AggregateExec, share_rows: u64) -> PlanResult<bool> {
-    for call in partial.aggr_expr() {
-        let collects_values = call.state_fields()?.iter().any(|field| field.data_type().is_list());
-        if collects_values && !call.is_distinct() && !call.fun().name().starts_with("approx") {
-            return Ok(true);
-        }
-    }
-    let input = compute_statistics(partial.input())?;
-    let is_large = |count: &Precision<usize>| count.get_value().is_some_and(|&n| n as u64 > share_rows / REDUCTION_MIN);
-    let mut keys = partial.group_expr().expr().iter().filter_map(|(key, _)| key.downcast_ref::<Column>());
-    Ok(is_large(&input.num_rows)
-        && keys.any(|key| input.column_statistics.get(key.index()).is_some_and(|c| is_large(&c.distinct_count))))
-}
-
-/// A logical plan with the columns of `fragment` that becomes `physical`.
-fn wrap_physical(fragment: &LogicalPlan, physical: Plan) -> PlanResult<LogicalPlan> {
-    let mut scan = TableScanBuilder::new("fragment", provider_as_source(Arc::new(Gathered(physical)))).build()?;
-    scan.projected_schema = fragment.schema().clone();
-    let scan = LogicalPlan::TableScan(scan);
-    Ok(match fragment {
-        LogicalPlan::Sort(sort) => LogicalPlan::Sort(Sort { input: Arc::new(scan), ..sort.clone() }),
-        _ => scan,
-    })
-}
-
-/// Carries a physical plan through the physical planner. No logical rule may see it, because it declares no columns.
-#[derive(Debug)]
-struct Gathered(Plan);
-
-#[async_impl]
-impl TableProvider for Gathered {
-    fn schema(&self) -> SchemaRef {
-        Arc::new(Schema::empty())
-    }
-
-    fn table_type(&self) -> TableType {
-        TableType::View
-    }
-
-    async fn scan(&self, _: &dyn Session, _: Option<&Vec<usize>>, _: &[Expr], _: Option<usize>) -> PlanResult<Plan> {
-        Ok(self.0.clone())
+        let mut own = shares.pop().expect("the home has a share");
+        own.parts.extend(private);
+        let own = match shares.iter().all(|share| share.hot.is_empty()) {
+            true => replace_parts(table.clone(), own.parts),
+            false => assemble_table(table, own.parts, own.hot)?,
+        };
+        Ok((shares, own))
     }
 }

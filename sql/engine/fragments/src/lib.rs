@@ -1,31 +1,44 @@
-//! Runs fragments of a query on the other nodes that hold its tenant. See `docs/internals/distributed-queries.md`.
+//! Runs the stages of a query on several nodes. See `docs/internals/distributed-queries.md`.
 //!
-//! Plans hold closures and cannot be sent. The home sends the statement and a description of the rows instead. A worker
-//! plans the statement again, finds the fragment by its fingerprint, and runs it on its share of one table.
+//! The home cuts the logical plan into stages ([`placement`]) and sends them to its workers ([`codec`]). Each node plans its
+//! own operators for each stage ([`task`]). `datafusion-distributed` starts the tasks, and shuffles, broadcasts and gathers
+//! their rows over our peer streams ([`runtime`]).
 
 // Proving that a future is `Send` goes through all futures of planning.
 #![recursion_limit = "256"]
 
-mod fingerprint;
-mod fragment;
-mod gather;
+mod codec;
+mod coordinator;
 mod home;
 mod node;
-mod physical;
+mod placement;
 mod protocol;
-mod remote;
+mod query_exec;
+mod runtime;
 mod shares;
+mod stage;
 mod statement;
 mod tables;
+mod task;
 mod transport;
 mod worker;
 
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use datafusion::physical_plan::ExecutionPlan;
+use futures::stream::BoxStream;
 use sightline_context::registry::{NodeState, Registry};
 use sightline_plan::distribute::Distributor;
+use sightline_plan::refine::NodePlanner;
 
 pub use self::node::{FragmentCounts, Fragments};
 pub use self::transport::{Channel, FRAME_BYTES_MAX, Transport};
 pub use self::worker::serve_request;
+
+type Plan = Arc<dyn ExecutionPlan>;
+type Batches = BoxStream<'static, datafusion::common::Result<RecordBatch>>;
 
 /// Divides a query among the nodes that hold its tenant.
 pub const DISTRIBUTOR: Distributor = Distributor(home::distribute_query);
@@ -33,4 +46,12 @@ pub const DISTRIBUTOR: Distributor = Distributor(home::distribute_query);
 /// Adds this feature to the registry.
 pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(Fragments::new));
+    registry.add(NodePlanner(Arc::new(stage::InputPlanner)));
+}
+
+/// Equal in all processes of one binary.
+fn hash_value(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }

@@ -1,4 +1,4 @@
-//! A node's state for distributed queries: its transport, its limit as a worker, what it has learned, and counters.
+//! A node's state for distributed queries: its transport, its limit as a worker, its running queries, and counters.
 
 use std::collections::HashMap;
 use std::num::NonZeroUsize;
@@ -13,18 +13,16 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
 use tokio::sync::Semaphore;
 
+use crate::runtime::execution::Execution;
 use crate::transport::{Channel, Transport};
 
-/// A worker runs this many fragments for each thread, and at least [`SLOTS_MIN`].
+/// A worker takes part in this many queries for each thread, and at least [`SLOTS_MIN`].
 const SLOTS_PER_THREAD: usize = 2;
 const SLOTS_MIN: usize = 8;
 /// A replica that is further behind, in log entries, is not used.
 const LAG_MAX: u64 = 256;
 /// How long a busy or lost node is not used.
 const PAUSE: Duration = Duration::from_secs(1);
-/// How long a fragment whose result was too large stays at home.
-const UNPROFITABLE_FOR: Duration = Duration::from_secs(600);
-const UNPROFITABLE_MAX: usize = 4096;
 
 /// One for each node.
 pub struct Fragments {
@@ -32,8 +30,8 @@ pub struct Fragments {
     pub(crate) slots: Semaphore,
     slot_count: usize,
     paused: Mutex<HashMap<NodeId, Instant>>,
-    /// By fingerprint.
-    unprofitable: Mutex<HashMap<u64, Instant>>,
+    /// Its own queries and those of other nodes, by their ids.
+    pub(crate) executions: Mutex<HashMap<u64, Arc<Execution>>>,
     pub(crate) sent: AtomicU64,
     pub(crate) retried: AtomicU64,
     pub(crate) served: AtomicU64,
@@ -45,7 +43,7 @@ pub struct Fragments {
 pub struct FragmentCounts {
     /// Shares that this node has given to workers.
     pub sent: u64,
-    /// Those of them that it then ran itself.
+    /// Those of them whose query then ran again.
     pub retried: u64,
     /// Shares that it has run for other nodes.
     pub served: u64,
@@ -64,7 +62,7 @@ impl Fragments {
             slots: Semaphore::new(slot_count),
             slot_count,
             paused: Mutex::default(),
-            unprofitable: Mutex::default(),
+            executions: Mutex::default(),
             sent: AtomicU64::new(0),
             retried: AtomicU64::new(0),
             served: AtomicU64::new(0),
@@ -115,18 +113,6 @@ impl Fragments {
 
     pub(crate) fn pause_node(&self, node: NodeId) {
         self.paused.lock().insert(node, Instant::now());
-    }
-
-    pub(crate) fn mark_unprofitable(&self, fingerprint: u64) {
-        let mut unprofitable = self.unprofitable.lock();
-        if unprofitable.len() >= UNPROFITABLE_MAX {
-            unprofitable.clear();
-        }
-        unprofitable.insert(fingerprint, Instant::now());
-    }
-
-    pub(crate) fn is_unprofitable(&self, fingerprint: u64) -> bool {
-        self.unprofitable.lock().get(&fingerprint).is_some_and(|since| since.elapsed() < UNPROFITABLE_FOR)
     }
 }
 

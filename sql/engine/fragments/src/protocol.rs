@@ -1,40 +1,289 @@
 //! The messages between a query's home and a worker. Both run the same version, so the format may change with any release.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use arrow::array::{RecordBatch, RecordBatchOptions};
-use arrow::datatypes::SchemaRef;
+use arrow::datatypes::{Schema, SchemaRef};
 use arrow::ipc::writer::StreamWriter;
 use bytes::Bytes;
+use datafusion::common::Result as PlanResult;
+use datafusion::execution::TaskContext;
 use datafusion::scalar::ScalarValue;
+use datafusion_distributed::{ExecuteTaskRequest, MaybeEncoded, ProducerHead, TaskKey};
+use datafusion_proto::protobuf;
 use prost::Message;
+use sightline_context::database::Database;
+use sightline_plan::runtime::Parallelism;
 use sightline_storage::table::memory::compacted;
 use sightline_types::error::{Error, Object, Result, SqlState};
+use uuid::Uuid;
 
-/// A statement, one of its fragments, and the rows that the worker is to run it on.
+use crate::codec::expr::Expression;
+use crate::codec::functions::Functions;
+use crate::codec::plan::{Columns, Node, PlanDecoder, encode_plan};
+use crate::stage::{Exchange, Stage, StageInput};
+
+#[derive(prost::Oneof)]
+pub(crate) enum Request {
+    /// Answered when the worker has planned its tasks. The next two follow on the same stream.
+    #[prost(message, tag = "1")]
+    Open(Box<Open>),
+    /// Not answered.
+    #[prost(message, tag = "2")]
+    SetPlan(SetPlan),
+    /// Answered with a [`Report`].
+    #[prost(message, tag = "3")]
+    Finish(()),
+    /// Answered with batches, on a stream of its own.
+    #[prost(message, tag = "4")]
+    Fetch(Fetch),
+}
+
+#[derive(Message)]
+struct Frame {
+    #[prost(oneof = "Request", tags = "1, 2, 3, 4")]
+    request: Option<Request>,
+}
+
+impl Request {
+    pub(crate) fn to_frame(&self) -> Vec<u8> {
+        let mut frame = Vec::with_capacity(self.encoded_len());
+        self.encode(&mut frame);
+        frame
+    }
+
+    pub(crate) fn from_frame(frame: &[u8]) -> Result<Request> {
+        Frame::decode(frame).ok().and_then(|frame| frame.request).ok_or_else(invalid_message)
+    }
+}
+
+/// Asks a worker to take part in a query.
 #[derive(Clone, Message)]
-pub(crate) struct Request {
+pub(crate) struct Open {
     /// Has the same tag in every version.
     #[prost(string, tag = "1")]
     pub version: String,
-    #[prost(message, required, tag = "2")]
+    #[prost(fixed64, tag = "2")]
+    pub id: u64,
+    #[prost(message, required, tag = "3")]
     pub statement: Statement,
-    #[prost(uint64, tag = "3")]
-    pub fingerprint: u64,
-    /// The key of the scan that reads `share`.
-    #[prost(uint64, tag = "4")]
-    pub split_key: u64,
-    /// A hash of the types that the home expects.
-    #[prost(uint64, tag = "5")]
-    pub output_types: u64,
-    #[prost(message, required, tag = "6")]
-    pub share: TableRows,
-    /// What the other scans read.
+    /// The home is the last.
+    #[prost(uint64, repeated, tag = "4")]
+    pub nodes: Vec<u64>,
+    #[prost(enumeration = "Threads", tag = "5")]
+    pub parallelism: i32,
+    #[prost(bool, tag = "6")]
+    pub is_ordered: bool,
+    /// Each after those that it reads.
     #[prost(message, repeated, tag = "7")]
-    pub tables: Vec<TableRows>,
+    pub stages: Vec<StageMessage>,
+    /// The worker's share for each scan of those stages, from left to right.
+    #[prost(message, repeated, tag = "8")]
+    pub scans: Vec<TableRows>,
+}
+
+/// All nodes of a query must hash keys alike, which depends on the processor too.
+pub(crate) fn describe_version(database: &Database) -> String {
+    format!("{} {}", database.options.version, std::env::consts::ARCH)
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, prost::Enumeration)]
+pub(crate) enum Threads {
+    Serial = 0,
+    Parallel = 1,
+    Regress = 2,
+}
+
+impl From<Parallelism> for Threads {
+    fn from(parallelism: Parallelism) -> Threads {
+        match parallelism {
+            Parallelism::Serial => Threads::Serial,
+            Parallelism::Parallel => Threads::Parallel,
+            Parallelism::Regress => Threads::Regress,
+        }
+    }
+}
+
+impl From<Threads> for Parallelism {
+    fn from(threads: Threads) -> Parallelism {
+        match threads {
+            Threads::Serial => Parallelism::Serial,
+            Threads::Parallel => Parallelism::Parallel,
+            Threads::Regress => Parallelism::Regress,
+        }
+    }
+}
+
+#[derive(Clone, Message)]
+pub(crate) struct StageMessage {
+    /// Empty if it runs at the home.
+    #[prost(message, repeated, tag = "1")]
+    nodes: Vec<Node>,
+    /// Of its logical plan.
+    #[prost(message, required, tag = "2")]
+    columns: Columns,
+    /// Of the rows that it sends.
+    #[prost(message, required, tag = "3")]
+    schema: protobuf::Schema,
+    /// Not empty if it is shuffled.
+    #[prost(message, repeated, tag = "4")]
+    keys: Vec<Expression>,
+    #[prost(bool, tag = "5")]
+    is_broadcast: bool,
+    #[prost(bool, tag = "6")]
+    is_partial: bool,
+    #[prost(uint64, tag = "7")]
+    rows: u64,
+}
+
+impl StageMessage {
+    pub(crate) fn new(stage: &Stage, all: &[Arc<Stage>], schema: &Schema, functions: &Functions) -> PlanResult<StageMessage> {
+        let keys = if let Exchange::Shuffle(keys) = &stage.exchange { &keys[..] } else { &[] };
+        let keys = keys.iter().map(|key| Expression::encode_from(key, stage.plan.schema(), functions));
+        Ok(StageMessage {
+            nodes: if stage.is_spread { encode_plan(&stage.plan, all, functions)? } else { Vec::new() },
+            columns: Columns::encode_from(stage.plan.schema())?,
+            schema: schema.try_into()?,
+            keys: keys.collect::<PlanResult<_>>()?,
+            is_broadcast: matches!(stage.exchange, Exchange::Broadcast),
+            is_partial: stage.is_partial,
+            rows: stage.rows as u64,
+        })
+    }
+
+    /// Also returns the schema of the rows that it sends.
+    pub(crate) fn to_stage(&self, decoder: &mut PlanDecoder<'_>) -> PlanResult<(Stage, SchemaRef)> {
+        let (output, is_spread) = (StageInput::new(self.columns.decode_into()?), !self.nodes.is_empty());
+        let plan = if is_spread { decoder.decode_plan(&self.nodes)? } else { Default::default() };
+        let keys = self.keys.iter().map(|key| key.decode_into(decoder.functions)).collect::<PlanResult<Vec<_>>>()?;
+        let exchange = match keys.is_empty() {
+            false => Exchange::Shuffle(keys),
+            true if self.is_broadcast => Exchange::Broadcast,
+            true => Exchange::Gather,
+        };
+        let stage = Stage { plan, exchange, is_spread, is_partial: self.is_partial, rows: self.rows as usize, output };
+        Ok((stage, Arc::new(Schema::try_from(&self.schema)?)))
+    }
+
+    /// Whether the worker must plan the query's text to have its functions.
+    pub(crate) fn needs_text(&self) -> bool {
+        self.nodes.iter().any(Node::needs_text)
+    }
+}
+
+/// The library's name for a task.
+#[derive(Clone, Copy, Message)]
+pub(crate) struct TaskName {
+    #[prost(fixed64, tag = "1")]
+    query_high: u64,
+    #[prost(fixed64, tag = "2")]
+    query_low: u64,
+    #[prost(uint64, tag = "3")]
+    stage: u64,
+    #[prost(uint64, tag = "4")]
+    task: u64,
+}
+
+impl From<TaskKey> for TaskName {
+    fn from(key: TaskKey) -> TaskName {
+        let (query_high, query_low) = key.query_id.as_u64_pair();
+        TaskName { query_high, query_low, stage: key.stage_id as u64, task: key.task_number as u64 }
+    }
+}
+
+impl TaskName {
+    pub(crate) fn to_key(self) -> TaskKey {
+        let query_id = Uuid::from_u64_pair(self.query_high, self.query_low);
+        TaskKey { query_id, stage_id: self.stage as usize, task_number: self.task as usize }
+    }
+}
+
+/// The library's plan of a task.
+#[derive(Message)]
+pub(crate) struct SetPlan {
+    #[prost(message, required, tag = "1")]
+    pub task: TaskName,
+    #[prost(uint64, tag = "2")]
+    pub task_count: u64,
+    #[prost(bytes = "vec", tag = "3")]
+    pub plan: Vec<u8>,
+}
+
+/// Asks for the rows that a task has for one reader.
+#[derive(Message)]
+pub(crate) struct Fetch {
+    /// The id of the [`Open`].
+    #[prost(fixed64, tag = "1")]
+    pub query: u64,
+    #[prost(message, required, tag = "2")]
+    pub task: TaskName,
+    #[prost(uint64, tag = "3")]
+    pub reader: u64,
+    /// None if the home is the only reader.
+    #[prost(oneof = "Head", tags = "4, 5")]
+    pub head: Option<Head>,
+}
+
+#[derive(prost::Oneof)]
+pub(crate) enum Head {
+    /// To this many readers.
+    #[prost(uint64, tag = "4")]
+    Broadcast(u64),
+    /// By a partitioning that the library has encoded.
+    #[prost(bytes = "vec", tag = "5")]
+    Shuffle(Vec<u8>),
+}
+
+impl Fetch {
+    pub(crate) fn new(query: u64, request: ExecuteTaskRequest, context: &Arc<TaskContext>) -> PlanResult<Fetch> {
+        let head = match request.producer_head {
+            ProducerHead::None => None,
+            ProducerHead::BroadcastExec { output_partitions } => Some(Head::Broadcast(output_partitions as u64)),
+            ProducerHead::RepartitionExec { partitioning } => Some(Head::Shuffle(partitioning.encode(context)?)),
+        };
+        Ok(Fetch { query, task: request.task_key.into(), reader: request.target_partition_start as u64, head })
+    }
+
+    pub(crate) fn to_head(&self) -> ProducerHead {
+        match &self.head {
+            None => ProducerHead::None,
+            Some(Head::Broadcast(readers)) => ProducerHead::BroadcastExec { output_partitions: *readers as usize },
+            Some(Head::Shuffle(bytes)) => ProducerHead::RepartitionExec { partitioning: MaybeEncoded::Encoded(bytes.clone()) },
+        }
+    }
+}
+
+/// What a node's tasks have returned, by the positions of their stages.
+#[derive(Message)]
+pub(crate) struct Report {
+    #[prost(message, repeated, tag = "1")]
+    pub tasks: Vec<TaskReport>,
+}
+
+#[derive(Clone, Copy, Message)]
+pub(crate) struct TaskReport {
+    #[prost(uint64, tag = "1")]
+    pub rows: u64,
+    #[prost(uint64, tag = "2")]
+    pub bytes: u64,
+    /// From its start to its last batch, with the time that it has waited for its inputs and readers.
+    #[prost(uint64, tag = "3")]
+    pub elapsed_us: u64,
+}
+
+impl TaskReport {
+    pub(crate) fn add(&mut self, rows: u64, bytes: u64, elapsed: Duration) {
+        self.rows += rows;
+        self.bytes += bytes;
+        self.elapsed_us = self.elapsed_us.max(elapsed.as_micros() as u64);
+    }
 }
 
 /// All that planning depends on.
 #[derive(Clone, Message)]
 pub(crate) struct Statement {
+    /// Empty if the worker needs no function from its plan.
     #[prost(string, tag = "1")]
     pub text: String,
     #[prost(string, repeated, tag = "2")]
@@ -96,9 +345,6 @@ pub(crate) struct TableRows {
     /// Batches in Arrow IPC.
     #[prost(bytes = "bytes", repeated, tag = "3")]
     pub hot: Vec<Bytes>,
-    /// Instead of `hot`: the worker's own hot rows are right if its table is in this state.
-    #[prost(message, optional, tag = "4")]
-    pub hot_state: Option<HotState>,
 }
 
 #[derive(Clone, Message)]
@@ -108,17 +354,6 @@ pub(crate) struct PartRows {
     /// Positions that are not read, as a Roaring bitmap; empty if there are none.
     #[prost(bytes = "bytes", tag = "2")]
     pub hidden: Bytes,
-}
-
-/// With the list of parts, identifies the committed hot rows of a table.
-#[derive(Clone, Copy, PartialEq, Message)]
-pub(crate) struct HotState {
-    #[prost(uint64, tag = "1")]
-    pub next_row: u64,
-    #[prost(uint64, tag = "2")]
-    pub changes: u64,
-    #[prost(uint64, tag = "3")]
-    pub rows: u64,
 }
 
 #[derive(Message)]
@@ -145,17 +380,16 @@ struct Failure {
     data_type: Option<String>,
 }
 
-/// A worker sends any number of batches, and then one of the other responses.
+/// A node sends any number of batches, and then one of the other responses.
 pub(crate) enum Response {
     /// In Arrow IPC.
     Batch(Bytes),
-    Done,
+    /// With a [`Report`], if that was asked for.
+    Done(Bytes),
     /// The worker has run nothing, for this reason.
     Declined(String),
-    /// It already runs as many fragments as it may.
+    /// It already runs as many queries as it may.
     Busy,
-    /// Its hot rows are not those of a [`HotState`].
-    NeedsHotRows,
     Failed(Error),
 }
 
@@ -164,10 +398,9 @@ impl Response {
         let frame = |tag: u8, body: &[u8]| [body, &[tag]].concat();
         match self {
             Response::Batch(batch) => frame(b'B', batch),
-            Response::Done => frame(b'Z', &[]),
+            Response::Done(report) => frame(b'Z', report),
             Response::Declined(reason) => frame(b'D', reason.as_bytes()),
             Response::Busy => frame(b'W', &[]),
-            Response::NeedsHotRows => frame(b'H', &[]),
             Response::Failed(error) => frame(b'E', &encode_error(error)),
         }
     }
@@ -176,10 +409,9 @@ impl Response {
         let body = frame.split_to(frame.len().saturating_sub(1));
         Ok(match *frame {
             [b'B'] => Response::Batch(body),
-            [b'Z'] => Response::Done,
+            [b'Z'] => Response::Done(body),
             [b'D'] => Response::Declined(String::from_utf8_lossy(&body).into_owned()),
             [b'W'] => Response::Busy,
-            [b'H'] => Response::NeedsHotRows,
             [b'E'] => Response::Failed(decode_error(body)?),
             _ => return Err(invalid_message()),
         })
@@ -226,7 +458,7 @@ pub(crate) fn encode_batch(batch: RecordBatch) -> Result<Bytes> {
     Ok(writer.into_inner()?.into())
 }
 
-fn read_batch(bytes: &[u8]) -> Result<RecordBatch> {
+pub(crate) fn read_batch(bytes: &[u8]) -> Result<RecordBatch> {
     sightline_types::ipc::read_stream(bytes).map_err(|e| invalid_message().source(e))
 }
 

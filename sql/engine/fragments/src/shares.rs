@@ -15,7 +15,7 @@ use sightline_storage::parts::Part;
 use sightline_storage::table::Deletion;
 use sightline_types::error::{Error, Result};
 
-use crate::fingerprint::hash_value;
+use crate::hash_value;
 
 /// No piece is larger than a share divided by this, so that shares come out even.
 const PIECES_PER_SHARE: u64 = 4;

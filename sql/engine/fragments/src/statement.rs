@@ -1,6 +1,6 @@
 //! Describes a statement at its home, and plans it from that description.
 //!
-//! The home and its workers both plan through [`plan_text`], so that no shortcut of a session makes their plans differ.
+//! The home and its workers both plan through [`plan_text`], so that they find the same functions.
 
 use sightline_context::login::Login;
 use std::sync::atomic::AtomicBool;
@@ -18,8 +18,10 @@ use sightline_context::query::{PlanScope, QueryContext};
 use sightline_context::session_handle::SessionHandle;
 use sightline_context::settings::Settings;
 use sightline_plan::distribute::{Source, optimize_plan};
+use sightline_plan::refine::prepare;
 use sightline_plan::{PlanCache, PlannerRuntime, plan_query};
 use sightline_storage::cluster::Tenure;
+use sightline_storage::snapshot::TenantSnapshot;
 use sightline_syntax::parser::{self, Body};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{META_GROUP, RoleId, TenantId};
@@ -31,13 +33,14 @@ use crate::protocol::{Setting, Statement, decode_values, encode_values, invalid_
 /// Planning a longer text moves the thread's other tasks away first.
 const LONG_TEXT_BYTES: usize = 512;
 
-pub(crate) fn describe_statement(ctx: &QueryContext, source: &Source) -> Result<Statement> {
+/// `source` is given if workers are to plan it.
+pub(crate) fn describe_statement(ctx: &QueryContext, committed: &TenantSnapshot, source: Option<&Source>) -> Result<Statement> {
     static DEFAULTS: LazyLock<Settings> = LazyLock::new(Settings::default);
     let changed = ctx.settings.all().zip(DEFAULTS.all()).filter(|((_, value), (_, default))| value != default);
     Ok(Statement {
-        text: source.statement.text.clone(),
-        parameter_types: source.types.iter().map(SqlType::encode).collect(),
-        parameters: encode_values(&source.parameters)?,
+        text: source.map(|source| source.statement.text.clone()).unwrap_or_default(),
+        parameter_types: source.iter().flat_map(|source| &source.types).map(SqlType::encode).collect(),
+        parameters: encode_values(source.map_or(&[], |source| &source.parameters))?,
         tenant: ctx.identity.tenant.0,
         role: ctx.identity.role.0,
         pid: ctx.pid,
@@ -46,9 +49,9 @@ pub(crate) fn describe_statement(ctx: &QueryContext, source: &Source) -> Result<
         session_user: ctx.identity.session_user.clone(),
         custom_settings: ctx.settings.list_custom().map(|(name, value)| build_setting(name, value)).collect(),
         claims: ctx.login().claims.iter().map(|(name, value)| build_setting(name, value)).collect(),
-        log_index: ctx.snapshot.logged().0,
+        log_index: committed.logged().0,
         meta_version: ctx.meta.version,
-        catalog_version: ctx.snapshot.catalog.version,
+        catalog_version: committed.catalog.version,
         login_role: ctx.limits.0.info.role.0,
         key: ctx.login().key.clone(),
         key_name: ctx.login().key_name.clone(),
@@ -60,17 +63,21 @@ fn build_setting(name: &str, value: &str) -> Setting {
 }
 
 /// Plans the home's own statement as its workers will; none if it needs the session.
-pub(crate) async fn plan_at_home(ctx: &QueryContext, source: &Source) -> Result<Option<LogicalPlan>> {
+pub(crate) async fn plan_at_home(
+    ctx: &QueryContext,
+    committed: &Arc<TenantSnapshot>,
+    source: &Source,
+) -> Result<Option<LogicalPlan>> {
     let parsed = parse_text(&ctx.database, &source.statement.text)?;
-    if !Arc::ptr_eq(&parsed, &source.statement) && find_query(&parsed)? != find_query(&source.statement)? {
-        return Ok(None);
-    }
-    let ctx = Arc::new(ctx.with_snapshot(ctx.snapshot.clone(), None));
+    let ctx = Arc::new(QueryContext { given: Vec::new(), done: None, ..ctx.with_snapshot(committed.clone(), None) });
     plan_text(&ctx, &parsed, &source.types, source.parameters.clone()).await
 }
 
-/// Plans another node's statement; none if it needs the session.
+/// Plans another node's statement; none if it has no text or needs the session.
 pub(crate) async fn plan_on_worker(ctx: &Arc<QueryContext>, statement: &Statement) -> Result<Option<LogicalPlan>> {
+    if statement.text.is_empty() {
+        return Ok(None);
+    }
     let types = statement.parameter_types.iter().map(|name| SqlType::parse(name).ok_or_else(invalid_message));
     let types = types.collect::<Result<Vec<_>>>()?;
     plan_text(ctx, &*parse_text(&ctx.database, &statement.text)?, &types, decode_values(&statement.parameters)?).await
@@ -108,6 +115,7 @@ async fn plan_text(
         return Ok(None);
     }
     let plan = optimize_plan(ctx, planned, parameters).await?;
+    let plan = prepare(ctx, &PlannerRuntime::of(&ctx.database).state(&ctx.settings).state, plan)?;
     Ok((!needs_session()).then_some(plan))
 }
 

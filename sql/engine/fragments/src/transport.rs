@@ -8,7 +8,7 @@ use sightline_types::error::Result;
 /// The largest frame of a [`Channel`].
 pub const FRAME_BYTES_MAX: usize = 128 << 20;
 
-/// Connects to workers.
+/// Connects to other nodes.
 #[async_trait]
 pub trait Transport: Send + Sync {
     /// Returns a channel that nobody else uses.
@@ -18,7 +18,7 @@ pub trait Transport: Send + Sync {
     async fn connect(&self, node: NodeId) -> Result<Box<dyn Channel>>;
 }
 
-/// An ordered exchange of frames with one node. Dropping it stops the fragment at the other end.
+/// An ordered exchange of frames with one node. Dropping it stops the work at the other end.
 #[async_trait]
 pub trait Channel: Send {
     /// Sends a frame, and waits while the other end does not read.

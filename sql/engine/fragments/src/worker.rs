@@ -1,36 +1,36 @@
-//! Runs a fragment for another node.
+//! Answers the requests of other nodes: to take part in a query, and for the rows of a task.
 
-use sightline_context::meter::ReadMeter;
-use sightline_context::supervision::supervise_plan;
-use sightline_macros::boxed;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use datafusion::common::tree_node::TreeNodeRecursion;
+use datafusion::common::Result as PlanResult;
 use datafusion::execution::memory_pool::MemoryConsumer;
-use datafusion::logical_expr::LogicalPlan;
-use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
-use datafusion::physical_plan::{SendableRecordBatchStream, execute_stream};
 use futures::TryStreamExt;
 use prost::Message;
 use sightline_context::database::Database;
 use sightline_context::error::from_datafusion;
+use sightline_context::meter::ReadMeter;
 use sightline_context::query::QueryContext;
-use sightline_passes::walk::Walk;
-use sightline_plan::distribute::{choose_state, create_task};
-use sightline_plan::interrupt::make_interruptible;
-use sightline_storage::snapshot::TableSnapshot;
+use sightline_functions::error::to_datafusion;
+use sightline_macros::boxed;
+use sightline_plan::PlannerRuntime;
+use sightline_plan::distribute::create_task;
+use sightline_plan::interrupt::{await_planning, make_interruptible};
+use sightline_plan::refine::attach_key_expressions;
+use sightline_plan::runtime::CachedSessionState;
+use sightline_storage::cluster::NodeId;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::TableId;
 
 use crate::Fragments;
-use crate::fingerprint::{hash_fragment, hash_types};
-use crate::fragment::{Finder, Fragment, Kind, runs_inputs_once};
-use crate::physical::plan_share;
-use crate::protocol::{Request, Response, TableRows, encode_batch, invalid_message};
+use crate::codec::functions::Functions;
+use crate::codec::plan::PlanDecoder;
+use crate::protocol::{Fetch, Open, Report, Request, Response, describe_version, encode_batch, invalid_message};
+use crate::runtime::channel::Traffic;
+use crate::runtime::execution::{Execution, ExecutionGuard, report_end};
 use crate::statement::{catch_up, open_context, plan_on_worker};
 use crate::tables::restore_table;
+use crate::task::{Task, plan_task};
 use crate::transport::{Channel, FRAME_BYTES_MAX};
 
 /// A node that needs longer to apply the statement's snapshot declines.
@@ -39,34 +39,53 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Responds to one request.
 ///
 /// # Errors
-/// 08006 if the home has closed the channel, which is how it cancels.
+/// 08006 if the other node has closed the channel, which is how it cancels; 08P01.
 #[boxed]
 pub async fn serve_request(database: &Arc<Database>, request: &[u8], channel: &mut dyn Channel) -> Result<()> {
-    let fragments = Fragments::of(database);
-    let last = match fragments.slots.try_acquire() {
-        Ok(_slot) => Box::pin(run_request(database, request, channel)).await?,
-        Err(_) => Response::Busy,
-    };
-    match last {
-        Response::Done | Response::Failed(_) => fragments.served.fetch_add(1, Ordering::Relaxed),
-        Response::Busy | Response::Declined(_) => fragments.declined.fetch_add(1, Ordering::Relaxed),
-        Response::Batch(_) | Response::NeedsHotRows => 0,
+    let last = match Request::from_frame(request)? {
+        Request::Open(open) => Box::pin(serve_query(database, &open, request.len(), channel)).await?,
+        Request::Fetch(fetch) => serve_rows(Fragments::of(database), &fetch, channel).await?,
+        Request::SetPlan(_) | Request::Finish(()) => return Err(invalid_message()),
     };
     channel.send(&last.encode()).await
 }
 
+/// Runs this node's tasks until the home has all rows, and returns the last response.
+async fn serve_query(database: &Arc<Database>, open: &Open, bytes: usize, channel: &mut dyn Channel) -> Result<Response> {
+    let fragments = Fragments::of(database);
+    let decline = |response| {
+        fragments.declined.fetch_add(1, Ordering::Relaxed);
+        Ok(response)
+    };
+    let Ok(_slot) = fragments.slots.try_acquire() else { return decline(Response::Busy) };
+    let (guard, _request) = match run_while_open(channel, Box::pin(start_execution(database, open, bytes))).await? {
+        Ok(started) => started,
+        Err(error) => return decline(Response::Declined(error.message().to_owned())),
+    };
+    fragments.served.fetch_add(1, Ordering::Relaxed);
+    channel.send(&Response::Done(Default::default()).encode()).await?;
+    loop {
+        match Request::from_frame(&channel.receive().await?)? {
+            // The task's readers get its error.
+            Request::SetPlan(message) => drop(guard.0.set_plan(message).await),
+            Request::Finish(()) => return Ok(Response::Done(Report { tasks: guard.0.list_reports() }.encode_to_vec().into())),
+            Request::Open(_) | Request::Fetch(_) => return Err(invalid_message()),
+        }
+    }
+}
+
 /// Sends the batches, and returns the response that ends them.
-async fn run_request(database: &Arc<Database>, request: &[u8], channel: &mut dyn Channel) -> Result<Response> {
-    let mut rows = match run_while_open(channel, Box::pin(start_fragment(database, request))).await? {
-        Ok(Some(rows)) => rows,
-        Ok(None) => return Ok(Response::NeedsHotRows),
-        Err(error) => return Ok(Response::Declined(error.message().to_owned())),
+async fn serve_rows(fragments: &Fragments, fetch: &Fetch, channel: &mut dyn Channel) -> Result<Response> {
+    let execution = fragments.executions.lock().get(&fetch.query).cloned();
+    let open = async { execution.ok_or_else(report_end)?.open_output(fetch).await };
+    let mut rows = match run_while_open(channel, open).await? {
+        Ok(rows) => rows,
+        Err(error) => return Ok(Response::Failed(from_datafusion(error))),
     };
     loop {
         let batch = match run_while_open(channel, rows.try_next()).await? {
-            Ok(Some(batch)) if batch.num_rows() == 0 => continue,
             Ok(Some(batch)) => encode_batch(batch),
-            Ok(None) => return Ok(Response::Done),
+            Ok(None) => return Ok(Response::Done(Default::default())),
             Err(error) => Err(from_datafusion(error)),
         };
         match batch {
@@ -84,76 +103,49 @@ async fn run_while_open<T>(channel: &mut dyn Channel, work: impl Future<Output =
     tokio::select! {
         // The work comes last, because it uses up the task's budget.
         biased;
-        () = channel.wait_closed() => Err(Error::new(SqlState::CONNECTION_FAILURE, "the home has ended the fragment")),
+        () = channel.wait_closed() => Err(Error::new(SqlState::CONNECTION_FAILURE, "the other node has ended the request")),
         output = work => Ok(output),
     }
 }
 
-/// Returns none if the request must be repeated with hot rows. An error is a reason to decline.
-async fn start_fragment(database: &Arc<Database>, encoded: &[u8]) -> Result<Option<SendableRecordBatchStream>> {
-    let request = Request::decode(encoded).map_err(|_| invalid_message())?;
-    if request.version != database.options.version {
+/// Also returns the memory that is reserved for the request. An error is a reason to decline.
+async fn start_execution(database: &Arc<Database>, open: &Open, bytes: usize) -> Result<(ExecutionGuard, impl Send + use<>)> {
+    let decline = |reason| Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, reason);
+    if open.version != describe_version(database) {
         return Err(decline("it runs another version"));
     }
-    let caught_up = tokio::time::timeout(CATCH_UP_TIMEOUT, catch_up(database, &request.statement)).await;
+    let caught_up = tokio::time::timeout(CATCH_UP_TIMEOUT, catch_up(database, &open.statement)).await;
     caught_up.map_err(|_| decline("it lags behind"))??;
-    let ctx = open_context(database, &request.statement)?;
+    let ctx = open_context(database, &open.statement)?;
     ctx.limits.meter().renew_lease().await?;
     // The frame, the decoded request, and its hot rows.
-    let reservation = MemoryConsumer::new("fragment").register(&ctx.memory.pool());
-    reservation.try_grow(3 * encoded.len()).map_err(from_datafusion)?;
-    let plan = plan_on_worker(&ctx, &request.statement).await?.ok_or_else(plan_differs)?;
-    let fragment = find_fragment(&plan, request.fingerprint)?;
-    let Some(tables) = restore_tables(&ctx, &fragment, &request)? else { return Ok(None) };
-    let plan = fragment.replace_tables(tables).map_err(from_datafusion)?;
-    let state = choose_state(&ctx, &plan);
-    let plan = plan_share(&ctx, fragment.kind, plan, &state.state).await.map_err(from_datafusion)?.plan;
-    if hash_types(&plan.schema()) != request.output_types {
-        return Err(plan_differs());
-    }
-    let task = create_task(&ctx, &state)?;
-    let rows = supervise_plan(|| execute_stream(make_interruptible(&ctx, plan)?, task)).map_err(from_datafusion)?;
-    let schema = rows.schema();
-    let rows = rows.inspect_ok(move |_| {
-        let _held = &reservation;
-    });
-    Ok(Some(Box::pin(RecordBatchStreamAdapter::new(schema, rows))))
+    let reservation = MemoryConsumer::new("distributed request").register(&ctx.memory.pool());
+    reservation.try_grow(3 * bytes).map_err(from_datafusion)?;
+    let planned = plan_on_worker(&ctx, &open.statement).await?;
+    let functions = Functions::new(&ctx, planned.as_ref()).map_err(from_datafusion)?;
+    let state = PlannerRuntime::of(database).ready(&ctx.settings, open.parallelism().into());
+    let planning = async { plan_tasks(&ctx, open, &functions, &state).await.map_err(from_datafusion) };
+    let tasks = await_planning(&ctx, Box::pin(planning)).await?;
+    let (nodes, context) = (open.nodes.iter().copied().map(NodeId).collect(), create_task(&ctx, &state)?);
+    Ok((Execution::start(open.id, &ctx, nodes, tasks, context, Traffic::new(open.is_ordered)), reservation))
 }
 
-fn find_fragment(plan: &LogicalPlan, fingerprint: u64) -> Result<Fragment> {
-    let (mut finder, mut matches) = (Finder::default(), Vec::new());
-    let visited = plan.apply(|node| {
-        matches.extend(finder.visit(node).filter(|fragment| hash_fragment(&fragment.plan) == fingerprint));
-        Ok(if runs_inputs_once(node) { TreeNodeRecursion::Continue } else { TreeNodeRecursion::Jump })
-    });
-    visited.map_err(from_datafusion)?;
-    // Matches of result rows differ only in column selections. Others could differ in what a display omits.
-    let is_unique = matches.iter().all(|each| each.kind == Kind::Rows || each.plan == matches[0].plan);
-    matches.into_iter().next().filter(|_| is_unique).ok_or_else(plan_differs)
-}
-
-fn restore_tables(
+async fn plan_tasks(
     ctx: &QueryContext,
-    fragment: &Fragment,
-    request: &Request,
-) -> Result<Option<Vec<Arc<TableSnapshot>>>> {
-    let restore =
-        |rows: &TableRows| restore_table(ctx.snapshot.tables.get(&TableId(rows.table)).ok_or_else(plan_differs)?, rows);
-    let whole = request.tables.iter().map(restore).collect::<Result<Option<Vec<_>>>>()?;
-    let Some((whole, share)) = whole.zip(restore(&request.share)?) else { return Ok(None) };
-    let split = fragment.scans.iter().position(|scan| scan.split_key == Some(request.split_key));
-    let split = split.ok_or_else(plan_differs)?;
-    let tables = fragment.scans.iter().enumerate().map(|(n, scan)| {
-        let candidates = if n == split { std::slice::from_ref(&share) } else { &whole[..] };
-        candidates.iter().find(|rows| rows.def.id == scan.table.snapshot().def.id).cloned().ok_or_else(plan_differs)
-    });
-    tables.collect::<Result<_>>().map(Some)
-}
-
-fn decline(reason: &str) -> Error {
-    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, reason)
-}
-
-fn plan_differs() -> Error {
-    decline("its plan differs")
+    open: &Open,
+    functions: &Functions,
+    state: &CachedSessionState,
+) -> PlanResult<Vec<Task>> {
+    let restore = |rows| Ok(ctx.database.table(restore_table(&ctx.snapshot, rows)?, ctx.identity.tenant, &ctx.memory));
+    let mut tables = open.scans.iter().map(restore).collect::<Result<Vec<_>>>().map_err(to_datafusion)?.into_iter();
+    let (mut stages, mut tasks) = (Vec::new(), Vec::new());
+    for message in &open.stages {
+        let (stage, schema) = message.to_stage(&mut PlanDecoder { functions, stages: &stages, tables: &mut tables })?;
+        let plan = stage.is_spread.then(|| attach_key_expressions(ctx, stage.plan.clone())).transpose()?;
+        let mut task = plan_task(&stage, &stages, plan, Some(schema), &state.state).await?;
+        task.plan = task.plan.map(|plan| make_interruptible(ctx, plan)).transpose()?;
+        tasks.push(task);
+        stages.push(Arc::new(stage));
+    }
+    Ok(tasks)
 }

@@ -9,6 +9,7 @@ mod join;
 mod optimizer;
 mod planner;
 mod shared;
+mod sizes;
 mod top_rows;
 
 use std::sync::Arc;
@@ -31,7 +32,11 @@ use sightline_scan::table::Table;
 use self::estimate::Evidence;
 use self::estimate::samples::SampleCache;
 use self::join::size_hint::RemoveSizeHints;
+pub use self::join::size_hint::SizeHint;
 use self::optimizer::Optimizer;
+pub use self::shared::rewrite_shared_queries;
+pub use self::sizes::{NodeSize, estimate_sizes};
+pub use self::top_rows::TopRows;
 
 /// A statement whose tables have fewer rows runs as written: optimising it would take longer than it saves.
 const ROWS_MIN: u64 = 10_000;

@@ -119,6 +119,23 @@ pub(crate) fn refine_queries(
     replace_scans(plan, &replacements)
 }
 
+/// Rewrites the plan of each optimised WITH query once, and returns the plan that reads the results.
+///
+/// # Errors
+/// Those of `rewrite`.
+pub fn rewrite_shared_queries(
+    plan: LogicalPlan,
+    rewrite: &mut dyn FnMut(LogicalPlan) -> Result<LogicalPlan>,
+) -> Result<LogicalPlan> {
+    let mut replacements = HashMap::new();
+    for query in list_queries(&plan)?.iter().filter(|query| !query.is_pinned()) {
+        let Some(positions) = query.positions().map(<[usize]>::to_vec) else { continue };
+        let inner = rewrite(replace_scans(query.plan().clone(), &replacements)?)?;
+        replacements.insert(query.id(), Replacement::Source(query.with_optimized_plan(inner, positions).into_source()));
+    }
+    replace_scans(plan, &replacements)
+}
+
 fn collect_readers(plan: &LogicalPlan, readers: &mut HashMap<usize, Vec<Reader>>) -> Result<()> {
     // A scan is visited right after the filter above it, unless that has subqueries.
     let mut filter: Option<(*const LogicalPlan, Expr)> = None;

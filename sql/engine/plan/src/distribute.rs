@@ -6,6 +6,7 @@ use datafusion::execution::TaskContext;
 use datafusion::logical_expr::LogicalPlan;
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::scalar::ScalarValue;
+use datafusion::sql::sqlparser::ast;
 use futures::future::BoxFuture;
 use sightline_context::query::QueryContext;
 use sightline_macros::boxed;
@@ -15,9 +16,11 @@ use sightline_types::sql_type::SqlType;
 
 use crate::links;
 use crate::runtime::{CachedSessionState, Parallelism};
-use crate::{Planned, PlannerRuntime, execute};
+use crate::{Planned, PlannerRuntime, effects, execute};
 
 const SETTING: &str = "distributed_queries";
+/// A query of smaller tables takes about as long as asking another node.
+const TABLE_ROWS_MIN: u64 = 1_000_000;
 
 /// What another node needs to plan a query again.
 #[derive(Clone, Debug)]
@@ -37,12 +40,10 @@ impl Source {
         types: &[SqlType],
         parameters: &[ScalarValue],
     ) -> Option<Box<Source>> {
-        if !ctx.database.engine.is_clustered()
-            || !matches!(&statement.body, Body::Query(query) if query.locks.is_empty())
-        {
+        let is_forced = read_mode(ctx)?;
+        if !matches!(&statement.body, Body::Query(query) if query.locks.is_empty()) {
             return None;
         }
-        let is_forced = ctx.settings.get(SETTING).filter(|mode| *mode != "off")? != "on";
         let (statement, types, parameters) = (statement.clone(), types.to_vec(), parameters.to_vec());
         Some(Box::new(Source { statement, types, parameters, is_forced }))
     }
@@ -53,7 +54,53 @@ impl Source {
     }
 }
 
-/// Returns a physical plan that uses other nodes, or none. It is given the optimised plan and the state to plan with.
+/// Whether distribution is forced; none if it is off.
+fn read_mode(ctx: &QueryContext) -> Option<bool> {
+    let mode = ctx.database.engine.is_clustered().then(|| ctx.settings.get(SETTING))??;
+    (mode != "off").then_some(mode != "on")
+}
+
+/// A copy of a query that other nodes may have to plan.
+pub(crate) fn keep_query(ctx: &QueryContext, query: &ast::Query) -> Option<Arc<ast::Query>> {
+    let may_scan = !matches!(*query.body, ast::SetExpr::Values(_));
+    (may_scan && ctx.database.engine.is_clustered()).then(|| Arc::new(query.clone()))
+}
+
+/// Where the text of a query comes from.
+pub(crate) enum Origin {
+    Text(Box<Source>),
+    /// Printed only if the query is large enough to be distributed.
+    Syntax { query: Arc<ast::Query>, types: Vec<SqlType>, parameters: Vec<ScalarValue>, is_forced: bool },
+}
+
+impl Origin {
+    /// Returns none if the query runs on this node alone.
+    pub(crate) fn new(ctx: &QueryContext, planned: &mut Planned, parameters: &[ScalarValue]) -> Option<Origin> {
+        planned.source.take().map(Origin::Text).or_else(|| {
+            let (query, is_forced) = (planned.query.take()?, read_mode(ctx)?);
+            Some(Origin::Syntax { query, types: planned.parameters.clone(), parameters: parameters.to_vec(), is_forced })
+        })
+    }
+
+    pub(crate) fn is_forced(&self) -> bool {
+        match self {
+            Origin::Text(source) => source.is_forced,
+            Origin::Syntax { is_forced, .. } => *is_forced,
+        }
+    }
+
+    fn into_source(self, ctx: &QueryContext) -> Option<Box<Source>> {
+        match self {
+            Origin::Text(source) => Some(source),
+            Origin::Syntax { query, types, parameters, .. } => {
+                let statement = PlannerRuntime::of(&ctx.database).texts.parse(&query.to_string()).ok()?.pop()?;
+                Source::new(ctx, &statement, &types, &parameters)
+            }
+        }
+    }
+}
+
+/// Returns a physical plan that uses other nodes, or none. It is given the refined plan and the state to plan with.
 pub struct Distributor(pub Distribute);
 
 pub type Distribute = for<'a> fn(
@@ -66,13 +113,21 @@ pub type Distribute = for<'a> fn(
 /// The distributed plan of a query, if it has one.
 pub(crate) async fn plan_distributed(
     ctx: &Arc<QueryContext>,
-    source: Option<&Source>,
+    origin: Option<Origin>,
     plan: &LogicalPlan,
-    parallelism: Parallelism,
+    state: &Arc<CachedSessionState>,
 ) -> Option<Arc<dyn ExecutionPlan>> {
-    let source = source.filter(|source| source.is_forced || parallelism != Parallelism::Serial)?;
-    let state = PlannerRuntime::of(&ctx.database).ready(&ctx.settings, parallelism);
-    (links::get().distributor.0)(ctx, source, plan, &state).await
+    let origin = origin?;
+    let rows_min = match origin.is_forced() {
+        true if ctx.settings.get("force_parallel_mode") != Some("serial") => 1,
+        _ if state.parallelism == Parallelism::Serial => return None,
+        _ => TABLE_ROWS_MIN,
+    };
+    // A distributed plan runs ahead of its reader, and again after a fault.
+    if execute::count_table_rows(plan).ok()? < rows_min || effects::plan_acts(plan).ok()? {
+        return None;
+    }
+    (links::get().distributor.0)(ctx, &*origin.into_source(ctx)?, plan, state).await
 }
 
 /// Binds the parameters and finishes logical optimisation.

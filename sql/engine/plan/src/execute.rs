@@ -30,7 +30,7 @@ use sightline_types::sql_type::SqlType;
 
 use crate::audit::report_scans;
 use crate::cache::results::list_tables;
-use crate::distribute::{Source, plan_distributed};
+use crate::distribute::{Origin, Source, plan_distributed};
 use crate::interrupt::{await_planning, make_interruptible, run_planning};
 use crate::relation::as_of::PastTable;
 use crate::runtime::{self, CachedSessionState, Parallelism};
@@ -41,8 +41,9 @@ use crate::{Planned, PlannerRuntime};
 /// # Errors
 /// 57014 once the statement is cancelled or `statement_timeout` is over, also from the stream.
 #[boxed]
-pub async fn run(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<ScalarValue>) -> Result<RowStream> {
+pub async fn run(ctx: &Arc<QueryContext>, mut planned: Planned, parameters: Vec<ScalarValue>) -> Result<RowStream> {
     let results = &PlannerRuntime::of(&ctx.database).results;
+    let origin = Origin::new(ctx, &mut planned, &parameters);
     // Hidden parameters tell apart the results of sessions that share a plan.
     let (kept, parameters) = (planned.is_optimized(), planned.with_hidden(parameters));
     // Cached results and direct pipelines bypass the check in `optimized`.
@@ -53,10 +54,11 @@ pub async fn run(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<Scal
         Ok(rows) => return Ok(rows),
         Err(gathering) => gathering,
     };
-    let rows = match ctx.limits.race(run_direct(ctx, &planned, &parameters)).await? {
+    let is_forced = origin.as_ref().is_some_and(Origin::is_forced);
+    let rows = match ctx.limits.race(run_direct(ctx, &planned, &parameters, is_forced)).await? {
         Some(rows) => rows,
         None => {
-            let running = physical(ctx, planned.plan, &planned.columns, kept, parameters, planned.source.as_deref());
+            let running = physical(ctx, planned.plan, &planned.columns, kept, parameters, origin);
             let (physical, task, parallelism) = Box::pin(ctx.limits.race(running)).await??;
             let queue = &PlannerRuntime::of(&ctx.database).queue;
             stream(queue.enqueue(ctx, physical, task, parallelism), planned.columns, ctx.limits.clone())
@@ -66,8 +68,7 @@ pub async fn run(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<Scal
 }
 
 /// The rows of the plan's pipeline, if it has one and the query is small.
-async fn run_direct(ctx: &QueryContext, planned: &Planned, parameters: &[ScalarValue]) -> Option<RowStream> {
-    let is_forced = planned.source.as_ref().is_some_and(|source| source.is_forced);
+async fn run_direct(ctx: &QueryContext, planned: &Planned, parameters: &[ScalarValue], is_forced: bool) -> Option<RowStream> {
     planned.generic.as_ref()?.pipeline.as_ref().filter(|_| !is_forced)?.run(ctx, parameters).await
 }
 
@@ -79,12 +80,13 @@ async fn run_direct(ctx: &QueryContext, planned: &Planned, parameters: &[ScalarV
 #[boxed]
 pub async fn explain(
     ctx: &Arc<QueryContext>,
-    planned: Planned,
+    mut planned: Planned,
     parameters: Vec<ScalarValue>,
     analyze: bool,
 ) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>)> {
+    let origin = Origin::new(ctx, &mut planned, &parameters).filter(|_| Source::is_explained(ctx));
     let (kept, parameters) = (planned.is_optimized(), planned.with_hidden(parameters));
-    let running = optimized(ctx, planned.plan, &planned.columns, kept, parameters, planned.source.as_deref(), analyze);
+    let running = optimized(ctx, planned.plan, &planned.columns, kept, parameters, origin, analyze);
     let (optimized, mut physical, task, parallelism) = ctx.limits.race(running).await??;
     if analyze {
         // This rebuilds operators, and only those that run have metrics.
@@ -146,19 +148,19 @@ async fn optimized(
     columns: &[Column],
     kept: bool,
     parameters: Vec<ScalarValue>,
-    source: Option<&Source>,
+    origin: Option<Origin>,
     will_run: bool,
 ) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>, Arc<datafusion::execution::TaskContext>, Parallelism)> {
-    let mut optimized = optimize_logical(ctx, plan, columns, kept, parameters).await?;
+    let optimized = optimize_logical(ctx, plan, columns, kept, parameters).await?;
     if will_run && may_need_event(ctx) {
         Box::pin(report_scans(ctx, &optimized)).await?;
     }
     let parallelism = choose_parallelism(ctx, &optimized);
     let ready = PlannerRuntime::of(&ctx.database).ready(&ctx.settings, parallelism);
-    let physical = match plan_distributed(ctx, source, &optimized, parallelism).await {
+    let optimized = crate::refine::refine(ctx, &ready.state, optimized)?;
+    let physical = match plan_distributed(ctx, origin, &optimized, &ready).await {
         Some(distributed) => distributed,
         None => {
-            optimized = crate::refine::refine(ctx, &ready.state, optimized)?;
             let planning = ready.state.query_planner().create_physical_plan(&optimized, &ready.state);
             await_planning(ctx, async { planning.await.map_err(from_datafusion) }).await?
         }
@@ -173,10 +175,10 @@ async fn physical(
     columns: &[Column],
     kept: bool,
     parameters: Vec<ScalarValue>,
-    source: Option<&Source>,
+    origin: Option<Origin>,
 ) -> Result<(Arc<dyn ExecutionPlan>, Arc<datafusion::execution::TaskContext>, Parallelism)> {
     let (_, physical, task, parallelism) =
-        Box::pin(optimized(ctx, plan, columns, kept, parameters, source, true)).await?;
+        Box::pin(optimized(ctx, plan, columns, kept, parameters, origin, true)).await?;
     Ok((make_interruptible(ctx, physical).map_err(from_datafusion)?, task, parallelism))
 }
 
@@ -251,7 +253,10 @@ fn is_small(ctx: &QueryContext, plan: &LogicalPlan, state: &SessionState) -> boo
 }
 
 /// The rows of the tables that a plan scans, whatever its filters.
-pub(crate) fn count_table_rows(plan: &LogicalPlan) -> datafusion::common::Result<u64> {
+///
+/// # Errors
+/// Those of walking the plan.
+pub fn count_table_rows(plan: &LogicalPlan) -> datafusion::common::Result<u64> {
     read_rows(plan, None, &mut HashSet::new())
 }
 

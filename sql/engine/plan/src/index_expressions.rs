@@ -29,7 +29,10 @@ use crate::assignment_cast::compile_folded;
 use crate::plan_table_expr;
 
 /// Rewrites the scans of an optimised plan.
-pub(crate) fn attach_key_expressions(ctx: &QueryContext, plan: LogicalPlan) -> Result<LogicalPlan> {
+///
+/// # Errors
+/// Those of walking the plan.
+pub fn attach_key_expressions(ctx: &QueryContext, plan: LogicalPlan) -> Result<LogicalPlan> {
     let found = plan.apply_nested(|node| {
         let may_use = matches!(node, LogicalPlan::TableScan(scan) if find_table(scan).is_some());
         Ok(if may_use { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })

@@ -38,7 +38,10 @@ pub fn run_planning<T>(ctx: &QueryContext, work: impl FnOnce() -> Result<T>) -> 
 }
 
 /// As [`run_planning`], for physical planning, which does long stretches of work between its awaits.
-pub(crate) async fn await_planning<T>(ctx: &QueryContext, work: impl Future<Output = Result<T>>) -> Result<T> {
+///
+/// # Errors
+/// As for [`run_planning`].
+pub async fn await_planning<T>(ctx: &QueryContext, work: impl Future<Output = Result<T>>) -> Result<T> {
     let (check, mut work) = (build_check(ctx), pin!(work));
     let poll = |task: &mut std::task::Context<'_>| {
         run_blocking(ctx.is_long(), || run_with_check(check.clone(), || work.as_mut().poll(task)))

@@ -107,8 +107,10 @@ pub struct Planned {
     pub optimized: Option<u64>,
     /// Set for a cached plan that is optimised already.
     pub generic: Option<cache::generic::Generic>,
-    /// Set by the caller if other nodes may run parts of it.
+    /// Set by a caller that has the query's text. Otherwise other nodes are sent the text of `query`.
     pub source: Option<Box<distribute::Source>>,
+    /// What was planned, kept only in a cluster.
+    pub query: Option<Arc<ast::Query>>,
 }
 
 fn parser_options() -> ParserOptions {
@@ -123,7 +125,9 @@ fn parser_options() -> ParserOptions {
 /// # Errors
 /// All that PostgreSQL's analysis finds: 42P01, 42703, 42883, 42803 …; 0A000 for what DataFusion can't plan.
 pub fn plan_query(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<SqlType>]) -> Result<Planned> {
-    interrupt::run_planning(ctx, || plan_here(ctx, query, declared))
+    interrupt::run_planning(ctx, || {
+        Ok(Planned { query: distribute::keep_query(ctx, query), ..plan_here(ctx, query, declared)? })
+    })
 }
 
 /// Plans a query of a stored object as if the session had called the object: it reads as the owner, and the row policies and
@@ -133,9 +137,9 @@ pub fn plan_query(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Optio
 /// As for [`plan_query`].
 pub fn plan_object_query(ctx: &Arc<QueryContext>, def: &ObjectDef, query: ast::Query) -> Result<Planned> {
     interrupt::run_planning(ctx, || {
-        let view = chart::named::as_view(def);
+        let (view, kept) = (chart::named::as_view(def), distribute::keep_query(ctx, &query));
         let plan = plan_stored(ctx, &view, query, Vec::new(), &NameScope::session(ctx).enter(ctx, &view, 1)?, None)?;
-        finish_plan(ctx, endpoint::name_columns(plan)?, 0, |_| None)
+        Ok(Planned { query: kept, ..finish_plan(ctx, endpoint::name_columns(plan)?, 0, |_| None)? })
     })
 }
 
@@ -305,7 +309,7 @@ fn finish_plan(
     let columns = output_columns(ctx, &plan, &fresh, &collations.unwrap_or_default());
     // Each relation was checked when its name was looked up.
     let allowed = authorize(&ctx.identity, Action::OwnSession)?;
-    Ok(Planned { plan, columns, parameters, allowed, optimized: None, generic: None, source: None })
+    Ok(Planned { plan, columns, parameters, allowed, optimized: None, generic: None, source: None, query: None })
 }
 
 /// The plan with types coerced, so that its columns have the types they will have. Parameters without a type yet can

@@ -18,7 +18,7 @@ use sightline_passes::lower::short_circuit::guard_plan;
 use sightline_passes::workaround::finished;
 use sightline_types::error::Result;
 
-use crate::index_expressions::attach_key_expressions;
+pub use crate::index_expressions::attach_key_expressions;
 use crate::time_ranges::add_time_ranges;
 
 /// Rewrites a plan from the SQL planner before its types are resolved. It sees the plan of a view a second time, inside its reader.
@@ -55,7 +55,10 @@ pub fn refine(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> Re
 }
 
 /// Applies the steps whose result can be cached.
-pub(crate) fn prepare(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> Result<LogicalPlan> {
+///
+/// # Errors
+/// As [`refine`].
+pub fn prepare(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> Result<LogicalPlan> {
     let mut refinements = registry::entries::<PlanRefinement>().iter();
     refinements.try_fold(plan, |plan, steps| (steps.prepare)(ctx, state, plan)).map_err(from_datafusion)
 }

@@ -69,7 +69,7 @@ const REGRESS_BUILD_ROWS: usize = 8;
 
 /// In how many partitions a plan runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Parallelism {
+pub enum Parallelism {
     /// In one: for few rows.
     Serial,
     /// In one for each thread.
@@ -101,6 +101,7 @@ type States = HashMap<(Arc<str>, Parallelism), Arc<CachedSessionState>>;
 /// A state, made once: it holds large maps of functions.
 pub struct CachedSessionState {
     pub state: SessionState,
+    pub parallelism: Parallelism,
     /// For plans that are optimised but for the values of their parameters.
     pub simplifier: Optimizer,
     /// What tasks take of it: no maps of functions, as these would be copied for each statement.
@@ -161,7 +162,7 @@ impl PlannerRuntime {
     }
 
     /// The state for these settings, whose plans run so.
-    pub(crate) fn ready(&self, settings: &Settings, parallelism: Parallelism) -> Arc<CachedSessionState> {
+    pub fn ready(&self, settings: &Settings, parallelism: Parallelism) -> Arc<CachedSessionState> {
         let key = (settings.format_key().clone(), parallelism);
         let mut states = self.states.lock();
         if let Some(found) = states.get(&key) {
@@ -279,7 +280,7 @@ impl PlannerRuntime {
         let state = context.state();
         let config = state.config().clone();
         let task = Task { session: state.session_id().to_string(), last: Mutex::new(config.clone()), config };
-        CachedSessionState { state, simplifier: Optimizer::with_rules(Vec::from_iter(simplify)), task }
+        CachedSessionState { state, parallelism, simplifier: Optimizer::with_rules(Vec::from_iter(simplify)), task }
     }
 }
 

@@ -140,6 +140,7 @@ impl ChunkTable {
             parameters: Vec::new(),
             allowed: authorize(&ctx.identity, Action::OwnSession)?,
             optimized: None,
+            query: None,
             generic: None,
             source: None,
         };

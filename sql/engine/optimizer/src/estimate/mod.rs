@@ -200,6 +200,11 @@ impl<'a> Estimate<'a> {
         tables.iter().map(|(table, distinct)| distinct.min(table.rows)).product::<f64>().min(self.rows)
     }
 
+    /// Whether a key is a column of a table, whose distinct values are known rather than bounded.
+    pub(crate) fn is_stored(&self, key: &Expr) -> bool {
+        matches!(self.find_origin(key), Some(Origin::Stored { computed: false, .. }))
+    }
+
     fn find_origin(&self, expr: &Expr) -> Option<Origin<'a>> {
         match expr {
             Expr::Column(column) => self.origins.get(column).cloned(),

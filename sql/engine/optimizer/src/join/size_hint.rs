@@ -39,11 +39,12 @@ pub(crate) fn add_size_hints(join: &mut Join, left: Size, right: Size) {
     }
 }
 
+/// Returns the rows of its input, which are estimated to be so many.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Hash)]
-pub(crate) struct SizeHint {
-    rows: usize,
-    bytes: usize,
-    input: Arc<LogicalPlan>,
+pub struct SizeHint {
+    pub rows: usize,
+    pub bytes: usize,
+    pub input: Arc<LogicalPlan>,
 }
 
 impl SizeHint {

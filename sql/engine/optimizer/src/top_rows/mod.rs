@@ -29,12 +29,12 @@ const COUNT_MAX: usize = 100;
 
 /// Passes at least the rows that are among the first `count` of their key, ties included.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Hash)]
-pub(crate) struct TopRows {
-    pub(crate) keys: Vec<Expr>,
-    pub(crate) order: Expr,
-    pub(crate) options: SortOptions,
-    pub(crate) count: usize,
-    input: Arc<LogicalPlan>,
+pub struct TopRows {
+    pub keys: Vec<Expr>,
+    pub order: Expr,
+    pub options: SortOptions,
+    pub count: usize,
+    pub input: Arc<LogicalPlan>,
 }
 
 /// Whether [`add_prefilters`] may change the node.

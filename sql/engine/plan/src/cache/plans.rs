@@ -85,6 +85,7 @@ pub(crate) struct CachedPlan {
 pub(super) struct Made {
     /// Tables are [`Absent`].
     plan: LogicalPlan,
+    query: Option<Arc<ast::Query>>,
     number: u64,
     /// It calls a function such as `now()` outside conditions and series: then it is not optimised.
     timed: bool,
@@ -258,6 +259,7 @@ impl Made {
         Some(Made {
             pipeline: (has_table && !timed && !has_shared).then(compile).flatten().map(Arc::new),
             plan,
+            query: planned.query.clone(),
             hidden,
             number: NEXT.fetch_add(1, Ordering::Relaxed),
             timed,
@@ -299,6 +301,7 @@ impl Made {
             optimized: self.find_result_key(),
             generic: (!self.timed).then(|| Generic { hidden, pipeline: self.pipeline.clone() }),
             source: None,
+            query: self.query.clone(),
         })
     }
 }

@@ -43,7 +43,7 @@ pub struct Barrier {
 }
 
 impl Barrier {
-    pub(super) fn wrap(input: LogicalPlan, relation: &str, policies: Vec<String>, is_opaque: bool) -> LogicalPlan {
+    pub fn wrap(input: LogicalPlan, relation: &str, policies: Vec<String>, is_opaque: bool) -> LogicalPlan {
         let (input, relation, policies) = (Arc::new(input), relation.to_owned(), policies.into());
         Barrier { input, relation, policies, is_opaque, has_query_conditions: false, constants: Vec::new() }.into_plan()
     }

@@ -74,7 +74,7 @@ pub(super) async fn run(
     let (ctx, body) = (session.context()?, &statement.body);
     let (query, operation) = explained(&ctx, body, types)?;
     let mut planned = super::query::plan(&ctx, &query, types)?;
-    planned.source = Source::new(&ctx, statement, types, &parameters).filter(|_| Source::is_explained(&ctx));
+    planned.source = Source::new(&ctx, statement, types, &parameters);
     // A write runs as it would alone. Its query must not run a second time, for the metrics of its operators.
     let writes = explain.analyze && !matches!(body, Body::Query(_) | Body::Declare(_));
     let has_metrics = explain.analyze && !writes;
@@ -105,10 +105,11 @@ pub(super) async fn run(
                 lines.extend(shown.indent(explain.verbose).to_string().lines().map(|line| format!("{indent}{line}")));
                 continue;
             }
-            // The operator that gathers fragments lists the parts of each node.
-            let line = if node.name() == "GatherExec" { node.name().to_owned() } else { shown.one_line().to_string() };
+            // A stage may lie below a barrier in another one.
+            let is_stage = node.name() == "StageExec";
+            let line = if is_stage { node.name().to_owned() } else { shown.one_line().to_string() };
             lines.push(format!("{indent}{}", line.trim_end()));
-            let children = node.children().into_iter().filter(|_| !hides_figures(node));
+            let children = node.children().into_iter().filter(|_| !is_stage && !hides_figures(node));
             pending.extend(children.rev().map(|child| (child.as_ref(), format!("{indent}  "))));
         }
     };

@@ -1,0 +1,110 @@
+//! Spreads a join: one input is broadcast, or both are shuffled by their keys.
+
+use std::sync::Arc;
+
+use datafusion::common::Result;
+use datafusion::logical_expr::{Expr, Join, JoinType, LogicalPlan};
+use sightline_optimizer::{NodeSize, SizeHint};
+
+use super::cost::{estimate_index_bytes, price_join, strip_aliases};
+use super::keys::{find_hashable_type, match_keys};
+use super::{Candidate, Candidates, Placer, combine, find_cheapest};
+use crate::codec::plan::check_columns;
+use crate::stage::{Exchange, find_extension, wrap_extension};
+
+/// The share of a statement's memory that one index may take. A broadcast input is held twice.
+const INDEX_SHARE_MAX: f64 = 0.5;
+/// A join whose index does not fit fails, so almost any other plan is better.
+const OVERFLOW_FACTOR: f64 = 100.0;
+
+impl Placer<'_> {
+    pub(super) fn spread_join(
+        &self,
+        node: &LogicalPlan,
+        join: &Join,
+        size: &NodeSize,
+        inputs: &[Candidates],
+    ) -> Result<Vec<Candidate>> {
+        if node.inputs().iter().any(|input| check_columns(input.schema()).is_err()) {
+            return Ok(Vec::new());
+        }
+        let (nodes, mut found) = (self.nodes as f64, Vec::new());
+        let rows = [size.inputs[0].rows, size.inputs[1].rows];
+        for (kept, sent) in [(0, 1), (1, 0)] {
+            let Some(spread) = inputs[kept].spread.clone().filter(|_| can_split(join.join_type, kept)) else { continue };
+            if 2.0 * estimate_index_bytes(&size.inputs[sent]) > INDEX_SHARE_MAX * self.find_memory_limit() {
+                continue;
+            }
+            let sends = inputs[sent].list().map(|input| self.send_input(input, Exchange::Broadcast, &size.inputs[sent]));
+            let mut sides = vec![spread];
+            sides.insert(sent, find_cheapest(sends).expect("there is a candidate at the home"));
+            let mut local_rows = rows;
+            local_rows[kept] /= nodes;
+            found.push(combine_join(node, join, sides, price_join(join, local_rows, size.rows / nodes))?);
+        }
+        let work = price_join(join, rows.map(|rows| rows / nodes), size.rows / nodes);
+        for sides in self.shuffle_inputs(join, size, inputs) {
+            found.push(combine_join(node, join, sides, work)?);
+        }
+        Ok(found)
+    }
+
+    /// The ways to bring rows with equal keys to one node. An input that is shuffled by some of the keys may stay.
+    fn shuffle_inputs(&self, join: &Join, size: &NodeSize, inputs: &[Candidates]) -> Vec<Vec<Candidate>> {
+        let is_hashable = |(left, right): &&(Expr, Expr)| {
+            let left = find_hashable_type(left, join.left.schema());
+            left.is_some() && left == find_hashable_type(right, join.right.schema())
+        };
+        // With NOT IN, one NULL concerns all rows.
+        let pairs = join.on.iter().filter(is_hashable).filter(|_| !join.null_aware);
+        let (left, right): (Vec<_>, Vec<_>) =
+            pairs.map(|(left, right)| (strip_aliases(left).clone(), strip_aliases(right).clone())).unzip();
+        let keys = [left, right];
+        let reached = [0, 1].map(|side| inputs[side].spread.as_ref().and_then(|input| match_keys(input, &keys[side])));
+        let all = Some((0..keys[0].len()).collect::<Vec<_>>()).filter(|all| !all.is_empty());
+        let shuffle_side = |side: usize, chosen: &Vec<usize>| {
+            if reached[side].as_ref() == Some(chosen) {
+                return inputs[side].spread.clone();
+            }
+            let exchange = Exchange::Shuffle(chosen.iter().map(|&n| keys[side][n].clone()).collect());
+            find_cheapest(inputs[side].list().map(|input| self.send_input(input, exchange.clone(), &size.inputs[side])))
+        };
+        let choices = reached.iter().chain([&all]).flatten();
+        choices.filter_map(|chosen| [0, 1].into_iter().map(|side| shuffle_side(side, chosen)).collect()).collect()
+    }
+
+    /// The optimizer's hint stays below the join, which chooses its build side by it.
+    fn send_input(&self, input: &Candidate, exchange: Exchange, size: &NodeSize) -> Candidate {
+        let mut sent = self.add_exchange(input.clone(), exchange, size.into());
+        if let Some(SizeHint { rows, bytes, .. }) = find_extension(&input.plan) {
+            sent.plan = wrap_extension(SizeHint { rows: *rows, bytes: *bytes, input: Arc::new(sent.plan) });
+        }
+        sent
+    }
+
+    /// What a node costs in addition if it runs at the home without enough memory.
+    pub(super) fn price_memory(&self, node: &LogicalPlan, size: &NodeSize, work: f64) -> f64 {
+        let bytes = size.inputs.iter().map(estimate_index_bytes).fold(f64::INFINITY, f64::min);
+        let overflows = matches!(node, LogicalPlan::Join(_)) && bytes > INDEX_SHARE_MAX * self.find_memory_limit();
+        if overflows { work * OVERFLOW_FACTOR } else { 0.0 }
+    }
+}
+
+/// Whether each output row derives from exactly one row of this side, whatever its other rows are.
+fn can_split(kind: JoinType, side: usize) -> bool {
+    match kind {
+        JoinType::Inner => true,
+        JoinType::Left | JoinType::LeftSemi | JoinType::LeftAnti | JoinType::LeftMark => side == 0,
+        JoinType::Right | JoinType::RightSemi | JoinType::RightAnti | JoinType::RightMark => side == 1,
+        JoinType::Full => false,
+    }
+}
+
+fn combine_join(node: &LogicalPlan, join: &Join, sides: Vec<Candidate>, work: f64) -> Result<Candidate> {
+    let has_both = matches!(join.join_type, JoinType::Inner | JoinType::Right);
+    let offsets = [0, if has_both { join.left.schema().fields().len() } else { 0 }];
+    // The columns of another side may be NULL on any node.
+    let side = (0..2).find(|&side| can_split(join.join_type, side) && !sides[side].keys.is_empty());
+    let keys = side.map(|side| sides[side].keys.iter().map(|key| key + offsets[side]).collect()).unwrap_or_default();
+    Ok(Candidate { keys, ..combine(node, sides, work, true)? })
+}

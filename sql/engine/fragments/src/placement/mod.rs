@@ -1,0 +1,305 @@
+//! Cuts a logical plan into stages, where that is cheaper than running it at the home.
+//!
+//! From the leaves up, each node gets two candidates: the cheapest plan whose rows are all at the home, and the cheapest whose
+//! rows are spread over the nodes, each row on exactly one. An exchange turns one kind into the other, and ends a stage.
+//!
+//! Only a join spreads rows again that were at the home, so the order of a sorted subquery reaches its reader.
+
+mod aggregate;
+mod cost;
+mod join;
+mod keys;
+
+use std::sync::Arc;
+
+use datafusion::common::Result;
+use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
+use datafusion::execution::memory_pool::MemoryLimit;
+use datafusion::execution::session_state::SessionState;
+use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
+use datafusion::logical_expr::{Expr, FetchType, Limit, LogicalPlan, SkipType, TableScan, Window};
+use sightline_context::query::QueryContext;
+use sightline_functions::error::to_datafusion;
+use sightline_optimizer::{NodeSize, estimate_sizes, rewrite_shared_queries};
+use sightline_passes::walk::Walk;
+use sightline_storage::snapshot::TenantSnapshot;
+
+use self::cost::{STAGE, price_exchange, price_node, price_scan, strip_aliases};
+use crate::codec::functions::Functions;
+use crate::codec::plan::{build_limit, check_node};
+use crate::stage::{Exchange, Stage, StageInput, find_table};
+
+/// Deeper nodes stay at the home, which bounds the recursion here and in the codec.
+const DEPTH_MAX: usize = 64;
+/// A plan with more stays at the home, since each needs a connection between any two nodes.
+const STAGES_MAX: usize = 48;
+/// Estimates are rough, so spreading must promise to take at most this share of the time.
+const GAIN_MIN: f64 = 0.85;
+/// What an operator costs at the home if distribution is forced.
+const FORCED_PENALTY: f64 = 1e12;
+/// Zone maps are not consulted for a smaller table.
+const PRUNED_ROWS_MIN: u64 = 100_000;
+
+/// One way to compute a node.
+#[derive(Clone)]
+struct Candidate {
+    plan: LogicalPlan,
+    cost: f64,
+    /// All that it reads, each after its inputs.
+    stages: Vec<Arc<Stage>>,
+    is_spread: bool,
+    /// If not empty, the positions of the columns by which its rows were shuffled.
+    keys: Vec<usize>,
+}
+
+struct Candidates {
+    home: Candidate,
+    spread: Option<Candidate>,
+}
+
+impl Candidates {
+    fn list(&self) -> impl Iterator<Item = &Candidate> {
+        self.spread.iter().chain([&self.home])
+    }
+}
+
+/// The rows that an exchange sends.
+#[derive(Clone, Copy)]
+struct Traffic {
+    rows: f64,
+    width: f64,
+    is_partial: bool,
+}
+
+impl From<&NodeSize> for Traffic {
+    fn from(size: &NodeSize) -> Traffic {
+        Traffic { rows: size.rows, width: size.width, is_partial: false }
+    }
+}
+
+pub(crate) struct Placer<'a> {
+    pub ctx: &'a QueryContext,
+    pub state: &'a SessionState,
+    /// What workers can know.
+    pub committed: &'a TenantSnapshot,
+    pub nodes: usize,
+    pub is_forced: bool,
+    /// Rows must come out as on one node, as far as that is possible.
+    pub is_ordered: bool,
+    /// None to assume that all expressions can be sent.
+    pub functions: Option<&'a Functions>,
+}
+
+impl Placer<'_> {
+    /// Returns what remains for the home, and the stages, each after its inputs. None if all should stay at the home.
+    pub(crate) fn cut_plan(&self, plan: &LogicalPlan) -> Result<Option<(LogicalPlan, Vec<Arc<Stage>>)>> {
+        let mut stages = Vec::new();
+        let mut place = |plan: LogicalPlan| {
+            let placed = self.place_query(&plan, DEPTH_MAX)?;
+            stages.extend(placed.stages);
+            Ok(placed.plan)
+        };
+        let root = rewrite_shared_queries(plan.clone(), &mut place).and_then(place)?;
+        Ok((1..=STAGES_MAX).contains(&stages.len()).then_some((root, stages)))
+    }
+
+    fn place_query(&self, plan: &LogicalPlan, depth: usize) -> Result<Candidate> {
+        Ok(self.place_node(plan, &estimate_sizes(self.ctx, self.state, plan, depth), depth)?.home)
+    }
+
+    fn place_node(&self, node: &LogicalPlan, size: &NodeSize, depth: usize) -> Result<Candidates> {
+        self.ctx.limits.check().map_err(to_datafusion)?;
+        if depth == 0 || self.stays_home(node)? {
+            return Ok(Candidates { home: start_candidate(node, 0.0, false), spread: None });
+        }
+        let (work, spread) = match node {
+            LogicalPlan::TableScan(scan) => self.place_scan(node, scan, size)?,
+            _ => (price_node(node, size), None),
+        };
+        let inputs = node.inputs().into_iter().zip(&size.inputs);
+        let inputs = inputs.map(|(input, size)| self.place_node(input, size, depth - 1)).collect::<Result<Vec<_>>>()?;
+        let mut home = combine(node, inputs.iter().map(|input| input.home.clone()).collect(), work, false)?;
+        home.cost += if self.is_forced { FORCED_PENALTY } else { self.price_memory(node, size, work) };
+        self.place_subqueries(&mut home, depth - 1)?;
+        // Those that end at the home have a gather already.
+        let mut others = Vec::from_iter(spread);
+        if inputs.iter().any(|input| input.spread.is_some()) {
+            others = self.spread_node(node, size, &inputs, work)?;
+        }
+        let (spread, gathered): (Vec<_>, Vec<_>) = others.into_iter().partition(|other| other.is_spread);
+        let spread = find_cheapest(spread);
+        let whole = spread.clone().map(|spread| self.add_exchange(spread, Exchange::Gather, size.into()));
+        let best = find_cheapest(gathered.into_iter().chain(whole));
+        let share_max = if home.stages.is_empty() { GAIN_MIN } else { 1.0 };
+        Ok(Candidates { home: best.filter(|best| best.cost < home.cost * share_max).unwrap_or(home), spread })
+    }
+
+    /// Whether nothing below a node is distributed.
+    fn stays_home(&self, node: &LogicalPlan) -> Result<bool> {
+        let reads_all = |node: &LogicalPlan| match node {
+            LogicalPlan::Aggregate(aggregate) => Ok(!aggregate.aggr_expr.is_empty()),
+            _ => Ok(matches!(node, LogicalPlan::Sort(_) | LogicalPlan::Window(_))),
+        };
+        Ok(match node {
+            // Their inputs run more than once.
+            LogicalPlan::RecursiveQuery(_) | LogicalPlan::Subquery(_) => true,
+            _ if self.is_forced => false,
+            // One node stops after the first rows.
+            LogicalPlan::Limit(limit) => limit.fetch.is_some() && !limit.input.exists(reads_all)?,
+            LogicalPlan::Aggregate(aggregate) => aggregate::is_answered_by_statistics(aggregate),
+            _ => false,
+        })
+    }
+
+    /// Returns the cost at the home, and the spread scan.
+    fn place_scan(&self, node: &LogicalPlan, scan: &TableScan, size: &NodeSize) -> Result<(f64, Option<Candidate>)> {
+        let Some(table) = find_table(scan) else { return Ok((0.0, None)) };
+        let snapshot = table.snapshot();
+        let rows = match snapshot.rows() {
+            rows if self.is_forced || rows < PRUNED_ROWS_MIN => rows,
+            _ => table.rows_left(self.state, &unnormalize_cols(scan.filters.iter().cloned()))?,
+        };
+        let is_known = self.committed.tables.get(&snapshot.def.id).is_some_and(|known| known.def == snapshot.def);
+        let has_hidden_columns = scan.source.schema().fields().len() > snapshot.def.columns.len();
+        let can_spread = is_known && !has_hidden_columns && scan.fetch.is_none() && self.is_portable(node);
+        // Hot rows stay at the home.
+        let share = (rows as f64 / self.nodes as f64).max(if self.is_forced { 0.0 } else { snapshot.hot_rows() as f64 });
+        let price = |rows: f64| price_scan(rows, size.width, scan.filters.len());
+        let is_useful = if self.is_forced { rows > 0 } else { share < rows as f64 * GAIN_MIN };
+        Ok((price(rows as f64), (can_spread && is_useful).then(|| start_candidate(node, price(share), true))))
+    }
+
+    /// Each subquery that is left runs once, and is a query of its own.
+    fn place_subqueries(&self, home: &mut Candidate, depth: usize) -> Result<()> {
+        if matches!(home.plan, LogicalPlan::TableScan(_)) {
+            return Ok(());
+        }
+        let place = |subquery: LogicalPlan| {
+            let LogicalPlan::Subquery(mut subquery) = subquery else { return Ok(Transformed::no(subquery)) };
+            if subquery.outer_ref_columns.is_empty() {
+                let placed = self.place_query(&subquery.subquery, depth)?;
+                subquery.subquery = Arc::new(placed.plan);
+                home.stages.extend(placed.stages);
+            }
+            Ok(Transformed::yes(LogicalPlan::Subquery(subquery)))
+        };
+        home.plan = std::mem::take(&mut home.plan).map_subqueries(place)?.data;
+        Ok(())
+    }
+
+    /// The ways to run a node on all nodes. One of its inputs can be spread.
+    fn spread_node(
+        &self,
+        node: &LogicalPlan,
+        size: &NodeSize,
+        inputs: &[Candidates],
+        work: f64,
+    ) -> Result<Vec<Candidate>> {
+        let share = work / self.nodes as f64;
+        let spread = inputs.iter().map(|input| input.spread.clone()).collect::<Option<Vec<_>>>();
+        let found = match (node, spread) {
+            (LogicalPlan::Limit(limit), Some(mut spread)) => self.spread_limit(node, limit, size, spread.remove(0))?,
+            (LogicalPlan::Sort(sort), _) if sort.fetch.is_none() => None,
+            _ if !self.is_portable(node) => None,
+            (LogicalPlan::Join(join), _) => return self.spread_join(node, join, size, inputs),
+            (_, None) => None,
+            (LogicalPlan::Aggregate(aggregate), Some(mut spread)) => {
+                return self.spread_aggregate(node, aggregate, size, spread.remove(0));
+            }
+            (LogicalPlan::Window(window), Some(mut spread)) => {
+                let input = self.colocate(spread.remove(0), &list_partition_keys(window), &size.inputs[0]);
+                input.map(|input| combine_streaming(node, input, share)).transpose()?
+            }
+            (LogicalPlan::Sort(_), Some(spread)) => Some(self.gather_first(node, combine(node, spread, share, true)?, size)?),
+            // The rows of its inputs would alternate.
+            (LogicalPlan::Union(_), _) if self.is_ordered => None,
+            (LogicalPlan::Union(_), Some(spread)) => Some(combine(node, spread, share, true)?),
+            (_, Some(mut spread)) => Some(combine_streaming(node, spread.remove(0), share)?),
+        };
+        Ok(Vec::from_iter(found))
+    }
+
+    fn spread_limit(
+        &self,
+        node: &LogicalPlan,
+        limit: &Limit,
+        size: &NodeSize,
+        mut input: Candidate,
+    ) -> Result<Option<Candidate>> {
+        let (SkipType::Literal(skip), FetchType::Literal(Some(fetch))) = (limit.get_skip_type()?, limit.get_fetch_type()?)
+        else {
+            return Ok(None);
+        };
+        input.plan = build_limit(Arc::new(input.plan), fetch.saturating_add(skip));
+        self.gather_first(node, input, size).map(Some)
+    }
+
+    /// Runs a node that picks the first rows again at the home, on those that each node has picked.
+    fn gather_first(&self, node: &LogicalPlan, picked: Candidate, size: &NodeSize) -> Result<Candidate> {
+        let rows = (size.rows * self.nodes as f64).min(size.inputs[0].rows);
+        combine(node, vec![self.add_exchange(picked, Exchange::Gather, Traffic { rows, ..size.into() })], 0.0, false)
+    }
+
+    /// Ends a stage, and returns the leaf that reads it.
+    fn add_exchange(&self, input: Candidate, exchange: Exchange, traffic: Traffic) -> Candidate {
+        let Candidate { plan, mut cost, mut stages, is_spread, keys: _ } = input;
+        let nodes = self.nodes as f64;
+        cost += price_exchange(&exchange, is_spread, traffic.rows, traffic.width, nodes);
+        cost += if self.is_forced { 0.0 } else { STAGE * self.state.config().target_partitions() as f64 };
+        let (rows, keys) = match &exchange {
+            Exchange::Shuffle(keys) => (traffic.rows / nodes, keys::find_positions(keys, plan.schema())),
+            _ => (traffic.rows, Vec::new()),
+        };
+        let (output, is_gathered) = (StageInput::new(plan.schema().clone()), matches!(exchange, Exchange::Gather));
+        let leaf = output.to_plan();
+        let (is_partial, rows) = (traffic.is_partial, rows as usize);
+        stages.push(Arc::new(Stage { plan, exchange, is_spread, is_partial, rows, output }));
+        Candidate { plan: leaf, cost, stages, is_spread: !is_gathered, keys }
+    }
+
+    fn is_portable(&self, node: &LogicalPlan) -> bool {
+        let checked = check_node(node, self.functions);
+        checked.inspect_err(|_| tracing::trace!("an operator stays at the home")).is_ok()
+    }
+
+    /// The most that a statement may hold on one node.
+    fn find_memory_limit(&self) -> f64 {
+        match self.ctx.memory.pool().memory_limit() {
+            MemoryLimit::Finite(bytes) => bytes as f64,
+            MemoryLimit::Infinite | MemoryLimit::Unknown => f64::INFINITY,
+        }
+    }
+}
+
+fn start_candidate(leaf: &LogicalPlan, cost: f64, is_spread: bool) -> Candidate {
+    Candidate { plan: leaf.clone(), cost, stages: Vec::new(), is_spread, keys: Vec::new() }
+}
+
+/// A node on top of these inputs.
+fn combine(node: &LogicalPlan, inputs: Vec<Candidate>, work: f64, is_spread: bool) -> Result<Candidate> {
+    let cost = work + inputs.iter().map(|input| input.cost).sum::<f64>();
+    let stages = inputs.iter().flat_map(|input| input.stages.iter().cloned()).collect();
+    let mut inputs = inputs.into_iter();
+    let replace = |_| Ok(Transformed::new(inputs.next().expect("one for each input").plan, true, TreeNodeRecursion::Continue));
+    Ok(Candidate { plan: node.clone().map_children(replace)?.data, cost, stages, is_spread, keys: Vec::new() })
+}
+
+/// A node that leaves each row on the node where it is.
+fn combine_streaming(node: &LogicalPlan, input: Candidate, work: f64) -> Result<Candidate> {
+    let keys = keys::follow_keys(node, &input.keys);
+    Ok(Candidate { keys, ..combine(node, vec![input], work, true)? })
+}
+
+fn find_cheapest(candidates: impl IntoIterator<Item = Candidate>) -> Option<Candidate> {
+    candidates.into_iter().min_by(|a, b| a.cost.total_cmp(&b.cost))
+}
+
+/// The keys by which all functions of a window are partitioned.
+fn list_partition_keys(window: &Window) -> Vec<Expr> {
+    let mut lists = window.window_expr.iter().map(|expr| match strip_aliases(expr) {
+        Expr::WindowFunction(call) => &call.params.partition_by[..],
+        _ => &[],
+    });
+    let first = lists.next().unwrap_or_default();
+    first.iter().filter(|key| lists.clone().all(|list| list.contains(key))).cloned().collect()
+}
