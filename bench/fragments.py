@@ -59,7 +59,7 @@ def main() -> None:
         print(f"\n{'ms':>8}{one.name:>12}{two.name:>12}{'speedup':>10}  distributed")
         for number, query in queries.items():
             alone, shared = (statistics.median(times[side.name][number] for times in rounds) for side in (one, two))
-            distributed = "GatherExec" in str(two.rows(f"EXPLAIN {query.text}"))
+            distributed = "StageExec" in str(two.rows(f"EXPLAIN {query.text}"))
             figures = f"{alone * 1000:12.1f}{shared * 1000:12.1f}{alone / shared:10.2f}"
             print(f"{f'q{number}':>8}{figures}  {'yes' if distributed else 'no'}")
     speedup = statistics.median(sum(times[one.name].values()) / sum(times[two.name].values()) for times in rounds)

@@ -40,8 +40,30 @@ QUERIES = [
     "SELECT id, note FROM sales ORDER BY price DESC, id LIMIT 5 OFFSET 3",
     "SELECT id, price, city FROM sales JOIN shops USING (shop) WHERE price < 1 ORDER BY id, city",
 ]
+# Each shuffles the rows of at least one stage.
+SHUFFLED = [
+    "SELECT count(*), count(id), count(city) FROM sales FULL JOIN shops USING (shop)",
+    "SELECT count(*), count(b.id) FROM sales a FULL JOIN sales b ON a.id::int = b.id + 1 AND a.price > b.price",
+    "SELECT count(*) FROM sales a FULL JOIN shops b ON a.shop IS NOT DISTINCT FROM b.shop",
+    "SELECT count(*), sum(n) FROM (SELECT id / 2, count(*) n FROM sales GROUP BY 1) g",
+    "SELECT count(*) FROM (SELECT DISTINCT price, note FROM sales) d",
+    "SELECT shop, array_agg(id ORDER BY price, id)::text FROM sales GROUP BY 1 ORDER BY 1",
+    """SELECT id, rank() OVER w, sum(price) OVER w, count(*) OVER (PARTITION BY shop, note) FROM sales
+       WINDOW w AS (PARTITION BY shop ORDER BY price, id) ORDER BY id""",
+    "SELECT DISTINCT ON (note) note, id FROM sales ORDER BY note, at DESC, id",
+    """SELECT id FROM (SELECT id, row_number() OVER (PARTITION BY note ORDER BY at, id) n FROM sales) r
+       WHERE n <= 2 ORDER BY id""",
+    """SELECT step, entities FROM funnel((SELECT id % 97 AS who, at, right(note, 1) AS kind FROM sales),
+       entity => who, time => at, event => kind, steps => ARRAY['1', '0', '9'], within => '2 days')""",
+    """WITH totals AS (SELECT id / 9 AS k, sum(price) AS total FROM sales GROUP BY 1)
+       SELECT k FROM totals WHERE total = (SELECT max(total) FROM totals) ORDER BY k""",
+    # Equal values with other bytes must meet, so only `shop` is hashed.
+    """SELECT count(*) FROM (SELECT shop, CASE WHEN id > 999 THEN 0.0::float8 ELSE '-0' END, round(1::numeric, id::int % 3),
+       array_agg(id ORDER BY id) FROM sales GROUP BY 1, 2, 3) g WHERE cardinality(array_agg) > 0""",
+]
+SLOW_SHUFFLE = "SELECT count(*) FROM (SELECT DISTINCT md5(a.id || ' ' || b.id % 7) FROM sales a, sales b WHERE b.id < 99) d"
 ENDLESS = "SELECT max(a.n + b.n + c.n) FROM wide a, wide b, wide c"
-# Each share is larger than what the home holds back.
+# It is larger than what the home holds back.
 LARGE = "SELECT n || repeat('x', 1000) FROM wide"
 
 
@@ -68,16 +90,16 @@ class FragmentRules:
         return wire
 
     def explain(self, sql, db=None):
-        """The lines of the operators that gather shares."""
+        """The lines that describe the query as a whole, and its stages."""
         plan = (db or self.db).run(f"EXPLAIN {sql}")
-        return "\n".join(line for line in plan.splitlines() if "GatherExec" in line)
+        return "\n".join(line for line in plan.splitlines() if re.search("DistributedQueryExec|StageExec", line))
 
     def wait_for_workers(self):
         sql = "ANALYZE SELECT sum(id) FROM sales"
-        wait_until(lambda: self.explain(sql).count("returned") == len(self.workers), "all workers")
+        wait_until(lambda: self.explain(sql).count("returned") == len(self.workers) + 1, "all workers")
 
     def count_shares(self):
-        """The shares that the home has sent, and those that it has then run itself."""
+        """The shares that the home has sent, and those whose query has run again."""
         return tuple(self.home.metric(f"sightline_fragments_{name}_total") for name in ("sent", "retried"))
 
     def assert_distributed(self, sql):
@@ -95,14 +117,21 @@ class FragmentRules:
         for sql in QUERIES:
             self.assert_distributed(sql)
 
+    def test_shuffles_bring_equal_keys_together(self):
+        for sql in SHUFFLED:
+            self.assertIn("shuffle by", self.explain(sql), sql)
+            self.assert_distributed(sql)
+
     def test_explain_shows_what_ran_where(self):
         served = [worker.metric("sightline_fragments_served_total") for worker in self.workers]
-        line = self.explain(f"ANALYZE {BY_CITY}")
-        self.assertIn(f"table=sales, home=[node {self.home.id}: ", line)
+        summary, shops, sales, *_ = self.explain(f"ANALYZE {BY_CITY}").splitlines()
+        self.assertIn(f"DistributedQueryExec: nodes={len(self.workers) + 1}, stages=", summary)
+        self.assertIn("stage=1, broadcast", shops)
+        for node in (*self.workers, self.home):
+            self.assertRegex(sales, rf"node {node.id}: \d+ rows \(returned 3 rows, \d+ bytes in [\d.]+ ms\)")
         for worker, before in zip(self.workers, served, strict=True):
-            self.assertRegex(line, rf"node {worker.id}: \d+ rows \(returned 3 rows, \d+ bytes in [\d.]+ ms\)")
             self.assertEqual(worker.metric("sightline_fragments_served_total"), before + 1)
-        shares = map(int, re.findall(r"node \d+: (\d+) rows", line))
+        shares = map(int, re.findall(r"node \d+: (\d+) rows", sales))
         self.assertEqual(str(sum(shares)), self.connect("off").run("SELECT count(*) FROM sales"))
         self.assertNotIn("returned", self.explain(BY_CITY))
         for mode in ("off", "on", "regress"):
@@ -119,7 +148,11 @@ class LocalParts(FragmentRules, ClusterTest):
         cls.cluster.run_once("CREATE TABLE wide AS SELECT generate_series(1, 90000) n")
 
     def wait_running(self, count):
-        wait_until(lambda: self.worker.metric("sightline_fragments_running") == count, f"{count} running fragments")
+        wait_until(lambda: self.worker.metric("sightline_fragments_running") == count, f"{count} running queries")
+
+    def wait_for_free_memory(self):
+        for node in (self.home, self.worker):
+            wait_until(lambda node=node: node.metric('sightline_memory_bytes{holder="queries"}') == 0, "free memory")
 
     def assert_fails(self, sqlstate, action, *arguments):
         with self.assertRaises(ServerError) as caught:
@@ -151,14 +184,46 @@ class LocalParts(FragmentRules, ClusterTest):
 
         # A worker reports missing parts late, so it may be left out for a moment after it seemed ready.
         wait_until(runs_on_worker, "a share that the worker runs")
+        for shuffled in (
+            "SELECT count(*), sum(a.k) FROM big a JOIN big b USING (n)",
+            "SELECT max(c) FROM (SELECT n, sum(k) c FROM big GROUP BY n) g",
+            "SELECT max(r) FROM (SELECT rank() OVER (PARTITION BY n / 10 ORDER BY k) r FROM big) w",
+        ):
+            self.assertIn("shuffle by", self.explain(shuffled, db), shuffled)
+            self.assertEqual(db.rows(shuffled), self.connect("off").rows(shuffled))
         for unprofitable in (
             "SELECT count(*), max(n) FROM big",
             "SELECT * FROM big",
             "SELECT DISTINCT k FROM big LIMIT 2",
-            "SELECT k, array_agg(n) FROM big GROUP BY k",
-            "SELECT count(*) FROM big a JOIN big b USING (n)",
+            "SELECT sum(k) FROM big WHERE n = 5",
         ):
             self.assertEqual(self.explain(unprofitable, db), "", unprofitable)
+
+    def test_statements_that_hold_a_query_are_distributed(self):
+        totals = "SELECT id / 7 AS id, sum(price * 2) AS total FROM sales GROUP BY 1"
+        self.db.run("CREATE TABLE users (id bigint PRIMARY KEY); INSERT INTO users SELECT generate_series(0, 999)")
+        # Refreshes take the settings of the database, not of the session.
+        self.db.run("ALTER DATABASE sightline SET distributed_queries = force")
+        self.addCleanup(self.cluster.run, "ALTER DATABASE sightline RESET distributed_queries")
+        for statement in (
+            f"CREATE TABLE copied AS {totals}",
+            f"INSERT INTO copied {totals}",
+            f"CREATE MATERIALIZED VIEW viewed AS {totals}",
+            "REFRESH MATERIALIZED VIEW viewed",
+            f"CREATE SEGMENT spenders ON users AS SELECT id FROM ({totals}) t WHERE total > 900",
+            f"SELECT alt_text FROM chart(({totals}), mark => 'line', x => id, y => total)",
+            f"{totals} VISUALISE id AS x, total AS y DRAW line",
+        ):
+            sent, retried = self.count_shares()
+            self.db.run(statement)
+            after = self.count_shares()
+            self.assertGreater(after[0], sent, statement)
+            self.assertEqual(after[1], retried, statement)
+        db = self.connect("off")
+        expected = db.rows(f"{totals} ORDER BY 1")
+        self.assertEqual(db.rows("SELECT id, min(total) FROM copied GROUP BY 1 HAVING count(*) = 2 ORDER BY 1"), expected)
+        self.assertEqual(db.rows("TABLE viewed ORDER BY 1"), expected)
+        self.assertEqual(db.run("SELECT count(*) FROM spenders"), db.run("SELECT count(*) FROM viewed WHERE total > 900"))
 
     def test_a_transaction_sees_its_own_rows(self):
         self.db.run("BEGIN")
@@ -169,7 +234,8 @@ class LocalParts(FragmentRules, ClusterTest):
         self.assertIn("Rome", self.db.run(BY_CITY))
         # A worker cannot know this definition.
         self.db.run("ALTER TABLE shops ADD size int")
-        self.assertEqual(self.explain(BY_CITY), "")
+        self.assertIn(f"broadcast, tasks=[node {self.home.id}]", self.explain(BY_CITY))
+        self.assert_distributed(BY_CITY)
         self.db.run("ROLLBACK")
 
     def test_an_old_snapshot_misses_later_commits(self):
@@ -186,7 +252,7 @@ class LocalParts(FragmentRules, ClusterTest):
         self.assertEqual(self.db.run(sql), "550")
         other.run("OPTIMIZE TABLE facts")
         self.assertEqual(self.connect("force").run(sql), "521")
-        self.assertIn("ran at home: a part is not listed there", self.explain(f"ANALYZE {sql}"))
+        self.assert_distributed(sql)
         self.assertEqual(self.db.run(sql), "550")
 
     def test_parameters_reach_the_worker(self):
@@ -200,20 +266,28 @@ class LocalParts(FragmentRules, ClusterTest):
             self.assert_distributed(f"SELECT count(*) FROM sales WHERE price > {price}")
 
     def test_what_depends_on_the_node_stays_at_home(self):
-        for sql in (
-            "SELECT count(*) FROM sales WHERE random() < 2",
-            "SELECT count(*) FROM sales WHERE note <> current_setting('application_name')",
-            "SELECT count(*) FROM sales JOIN pg_class ON id = relnatts",
-            "SELECT count(*) FROM sales FULL JOIN shops USING (shop)",
-            "SELECT count(*) FROM sales JOIN (SELECT shop FROM shops LIMIT 1) s USING (shop)",
-            "SELECT array_agg(note ORDER BY id) FROM sales",
+        self.db.run("SET application_name = 'a note of some length 3'; CREATE SEQUENCE numbers")
+        for sql, operator in (
+            ("SELECT count(*) FROM sales WHERE random() < 2", "random"),
+            ("SELECT count(*) FROM sales WHERE note <> current_setting(shop::text || '.x', true) IS NULL", "setting"),
         ):
-            self.assertEqual(self.explain(sql), "", sql)
+            own, _, stages = self.db.run(f"EXPLAIN {sql}").partition("Logical plan")[0].partition("StageExec")
+            self.assertIn(operator, own)
+            self.assertNotIn(operator, stages)
+        for sql in (
+            "SELECT count(*) FROM sales JOIN pg_class ON id = relnatts AND relname = 'shops'",
+            "SELECT count(*) FROM sales JOIN (SELECT (random() > 2)::int AS shop) s USING (shop)",
+            "SELECT count(*) FROM sales JOIN (SELECT shop FROM shops ORDER BY shop LIMIT 1) s USING (shop)",
+        ):
+            self.assertIn(f"broadcast, tasks=[node {self.home.id}]", self.explain(sql), sql)
+            self.assert_distributed(sql)
+        self.assertEqual(self.explain("SELECT nextval('numbers') FROM sales"), "")
 
     def test_a_role_has_only_its_own_privileges(self):
         self.db.run(f"CREATE ROLE reader; CREATE VIEW cities AS {BY_CITY}; GRANT SELECT ON cities TO reader")
         self.db.run("GRANT SELECT (id) ON sales TO reader; SET ROLE reader")
         self.assert_distributed("SELECT * FROM cities ORDER BY 1")
+        self.assert_distributed("SELECT sum(id) FROM sales")
         self.assert_fails("42501", self.db.run, BY_CITY)
         self.assert_fails("42501", self.db.run, "SELECT sum(price) FROM sales")
 
@@ -232,6 +306,41 @@ class LocalParts(FragmentRules, ClusterTest):
         sent, retried = self.count_shares()
         self.assert_fails("53200", self.db.run, sql)
         self.assertEqual(self.count_shares(), (sent + 1, retried + 1))
+        self.wait_for_free_memory()
+
+    def test_a_join_that_is_too_large_for_one_node_fits_on_two(self):
+        self.db.run("CREATE TABLE pairs AS SELECT n, md5(n::text) AS a FROM generate_series(1, 1100000) n")
+        sql = "SELECT count(*), max(x.a || y.a) FROM pairs x JOIN pairs y USING (n)"
+        alone, shared = self.connect("off"), self.connect("on")
+        expected = alone.rows(sql)
+        wait_until(lambda: "shuffle by" in self.explain(sql, shared), "the worker's copy of the parts")
+        for db in (alone, shared):
+            db.run("SET statement_memory_limit = '80MB'")
+        self.assert_fails("53200", alone.run, sql)
+        self.assertEqual(shared.rows(sql), expected)
+
+    def test_one_key_with_half_of_the_rows_spills(self):
+        self.db.run("CREATE TABLE skewed AS SELECT n, n % 2 * n AS k FROM generate_series(1, 600000) n")
+        sql = "SELECT sum(r), max(t) FROM (SELECT lpad(n::text, 40) t, rank() OVER (PARTITION BY k ORDER BY -n) r FROM skewed) w"
+        expected = self.connect("off").rows(sql)
+        wait_until(lambda: "ran again" not in self.explain("ANALYZE SELECT sum(k) FROM skewed"), "the worker's parts")
+        self.db.run("SET statement_memory_limit = '8MB'")
+
+        def count_spilled():
+            return sum(node.metric("sightline_spilled_bytes") for node in (self.home, self.worker))
+
+        spilled, (sent, retried) = count_spilled(), self.count_shares()
+        self.db.send(sql)
+        wait_until(lambda: count_spilled() > spilled, "a spill")
+        self.assertEqual(self.db.receive(), expected)
+        self.assertEqual(self.count_shares(), (sent + 1, retried))
+        self.wait_for_free_memory()
+
+    def test_rows_that_nobody_reads_are_freed(self):
+        sql = "SELECT a.n FROM wide a FULL JOIN wide b ON a.n = b.n + 1 LIMIT 1"
+        self.assertEqual(len(self.db.rows(sql)), 1)
+        self.wait_running(0)
+        self.wait_for_free_memory()
 
     def test_cancel_and_timeout_stop_the_worker(self):
         self.db.send(ENDLESS)
@@ -242,6 +351,7 @@ class LocalParts(FragmentRules, ClusterTest):
         self.db.run("SET statement_timeout = '1s'")
         self.assertIn("statement timeout", self.assert_fails("57014", self.db.run, ENDLESS))
         self.wait_running(0)
+        self.wait_for_free_memory()
 
     def test_a_lost_share_is_run_again(self):
         expected, (sent, retried) = self.connect("off").rows(BY_CITY), self.count_shares()
@@ -253,6 +363,15 @@ class LocalParts(FragmentRules, ClusterTest):
         self.assertEqual(self.db.receive(), expected)
         self.assertEqual(self.count_shares(), (sent + 1, retried + 1))
         wait_until(lambda: not self.explain(BY_CITY), "a plan without the worker")
+
+    def test_a_worker_that_dies_in_a_shuffle_costs_a_retry(self):
+        expected, (sent, retried) = self.connect("off").rows(SLOW_SHUFFLE), self.count_shares()
+        self.db.send(SLOW_SHUFFLE)
+        self.wait_running(1)
+        self.worker.kill()
+        self.addCleanup(self.worker.start)
+        self.assertEqual(self.db.receive(), expected)
+        self.assertEqual(self.count_shares(), (sent + 1, retried + 1))
 
     def test_a_loss_after_the_first_rows_is_an_error(self):
         db = self.start_streaming()
@@ -270,12 +389,12 @@ class LocalParts(FragmentRules, ClusterTest):
     def test_a_frozen_worker_is_given_up(self):
         self.worker.pause()
         self.addCleanup(self.worker.resume)
-        self.assertIn(f"ran at home: lost the connection to node {self.worker.id}", self.explain(f"ANALYZE {BY_CITY}"))
+        self.assertIn(f"ran again: lost the connection to node {self.worker.id}", self.explain(f"ANALYZE {BY_CITY}"))
 
     @slow
     def test_a_busy_worker_declines(self):
         streams = []
-        while "ran at home: it is busy" not in self.explain(f"ANALYZE {BY_CITY}"):
+        while "has declined: it is busy" not in self.explain(f"ANALYZE {BY_CITY}"):
             self.assertLess(len(streams), 300)
             streams.append(self.start_streaming())
         self.assertEqual(self.db.rows(BY_CITY), self.connect("off").rows(BY_CITY))
@@ -291,3 +410,13 @@ class SharedBucket(FragmentRules, ClusterTest):
         bucket = Bucket()
         cls.addClassCleanup(bucket.close)
         cls.start_cluster(3, **bucket.settings)
+
+    def test_a_retry_uses_the_remaining_worker(self):
+        expected, (sent, retried) = self.connect("off").rows(SLOW_SHUFFLE), self.count_shares()
+        lost = self.workers[0]
+        self.db.send(SLOW_SHUFFLE)
+        wait_until(lambda: lost.metric("sightline_fragments_running") == 1, "the running query")
+        lost.kill()
+        self.addCleanup(lost.start)
+        self.assertEqual(self.db.receive(), expected)
+        self.assertEqual(self.count_shares(), (sent + 3, retried + 2))
