@@ -44,7 +44,7 @@ QUERIES = [
 SHUFFLED = [
     "SELECT count(*), count(id), count(city) FROM sales FULL JOIN shops USING (shop)",
     "SELECT count(*), count(b.id) FROM sales a FULL JOIN sales b ON a.id::int = b.id + 1 AND a.price > b.price",
-    "SELECT count(*) FROM sales a FULL JOIN shops b ON a.shop IS NOT DISTINCT FROM b.shop",
+    "SELECT shop, id / 9 FROM sales INTERSECT SELECT shop, id / 11 FROM sales ORDER BY 1, 2",
     "SELECT count(*), sum(n) FROM (SELECT id / 2, count(*) n FROM sales GROUP BY 1) g",
     "SELECT count(*) FROM (SELECT DISTINCT price, note FROM sales) d",
     "SELECT shop, array_agg(id ORDER BY price, id)::text FROM sales GROUP BY 1 ORDER BY 1",
@@ -64,7 +64,7 @@ SHUFFLED = [
 SLOW_SHUFFLE = "SELECT count(*) FROM (SELECT DISTINCT md5(a.id || ' ' || b.id % 7) FROM sales a, sales b WHERE b.id < 99) d"
 ENDLESS = "SELECT max(a.n + b.n + c.n) FROM wide a, wide b, wide c"
 # It is larger than what the home holds back.
-LARGE = "SELECT n || repeat('x', 1000) FROM wide"
+LARGE = "SELECT n || repeat('x', 1000) FROM wide, generate_series(1, 10)"
 
 
 class FragmentRules:
@@ -151,8 +151,9 @@ class LocalParts(FragmentRules, ClusterTest):
         wait_until(lambda: self.worker.metric("sightline_fragments_running") == count, f"{count} running queries")
 
     def wait_for_free_memory(self):
-        for node in (self.home, self.worker):
-            wait_until(lambda node=node: node.metric('sightline_memory_bytes{holder="queries"}') == 0, "free memory")
+        gauges = ('sightline_memory_bytes{holder="queries",.*}', "sightline_spilled_bytes")
+        nodes = (self.home, self.worker)
+        wait_until(lambda: not any(node.metric(gauge) for node in nodes for gauge in gauges), "free memory")
 
     def assert_fails(self, sqlstate, action, *arguments):
         with self.assertRaises(ServerError) as caught:
@@ -185,7 +186,6 @@ class LocalParts(FragmentRules, ClusterTest):
         # A worker reports missing parts late, so it may be left out for a moment after it seemed ready.
         wait_until(runs_on_worker, "a share that the worker runs")
         for shuffled in (
-            "SELECT count(*), sum(a.k) FROM big a JOIN big b USING (n)",
             "SELECT max(c) FROM (SELECT n, sum(k) c FROM big GROUP BY n) g",
             "SELECT max(r) FROM (SELECT rank() OVER (PARTITION BY n / 10 ORDER BY k) r FROM big) w",
         ):
@@ -209,7 +209,7 @@ class LocalParts(FragmentRules, ClusterTest):
             f"CREATE TABLE copied AS {totals}",
             f"INSERT INTO copied {totals}",
             f"CREATE MATERIALIZED VIEW viewed AS {totals}",
-            "REFRESH MATERIALIZED VIEW viewed",
+            "REFRESH MATERIALIZED VIEW viewed FULL",
             f"CREATE SEGMENT spenders ON users AS SELECT id FROM ({totals}) t WHERE total > 900",
             f"SELECT alt_text FROM chart(({totals}), mark => 'line', x => id, y => total)",
             f"{totals} VISUALISE id AS x, total AS y DRAW line",
@@ -313,9 +313,9 @@ class LocalParts(FragmentRules, ClusterTest):
         sql = "SELECT count(*), max(x.a || y.a) FROM pairs x JOIN pairs y USING (n)"
         alone, shared = self.connect("off"), self.connect("on")
         expected = alone.rows(sql)
-        wait_until(lambda: "shuffle by" in self.explain(sql, shared), "the worker's copy of the parts")
         for db in (alone, shared):
             db.run("SET statement_memory_limit = '80MB'")
+        wait_until(lambda: "shuffle by" in self.explain(sql, shared), "the worker's copy of the parts")
         self.assert_fails("53200", alone.run, sql)
         self.assertEqual(shared.rows(sql), expected)
 

@@ -42,7 +42,12 @@ pub(crate) struct Attempt {
 
 impl Attempt {
     /// `plans` are the home's own plan, and then its task of each stage.
-    pub(crate) async fn start(&self, ctx: &Arc<QueryContext>, plans: &[Plan], context: Arc<TaskContext>) -> Result<Batches> {
+    pub(crate) async fn start(
+        &self,
+        ctx: &Arc<QueryContext>,
+        plans: &[Plan],
+        context: Arc<TaskContext>,
+    ) -> Result<Batches> {
         let fragments = Fragments::of(&ctx.database);
         fragments.sent.fetch_add(self.requests.len() as u64, Ordering::Relaxed);
         let opens = self.nodes.iter().zip(&self.requests).map(|(&node, request)| async move {
@@ -91,7 +96,10 @@ async fn open_query(fragments: &Fragments, node: NodeId, request: &[u8]) -> Resu
 }
 
 /// Sends a worker its messages, up to the last one, which it answers.
-async fn control_worker(mut channel: Box<dyn Channel>, mut requests: mpsc::UnboundedReceiver<Request>) -> Result<Report> {
+async fn control_worker(
+    mut channel: Box<dyn Channel>,
+    mut requests: mpsc::UnboundedReceiver<Request>,
+) -> Result<Report> {
     loop {
         let request = tokio::select! {
             request = requests.recv() => request,
@@ -100,7 +108,9 @@ async fn control_worker(mut channel: Box<dyn Channel>, mut requests: mpsc::Unbou
         let request = request.ok_or_else(|| Error::new(SqlState::CONNECTION_FAILURE, "a worker has left the query"))?;
         channel.send(&request.to_frame()).await?;
         if matches!(request, Request::Finish(())) {
-            let Response::Done(report) = Response::decode(channel.receive().await?)? else { return Err(invalid_message()) };
+            let Response::Done(report) = Response::decode(channel.receive().await?)? else {
+                return Err(invalid_message());
+            };
             channel.release();
             return Report::decode(report).map_err(|_| invalid_message());
         }

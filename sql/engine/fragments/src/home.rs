@@ -95,7 +95,8 @@ impl Query {
         // Workers know only the committed catalog, and make functions from its types and definitions.
         let committed = database.engine.snapshot(ctx.identity.tenant)?;
         let (known, own) = (&committed.catalog, &ctx.snapshot.catalog);
-        let is_alike = Arc::ptr_eq(known, own) || (known.types == own.types && known.definitions.is_clone_of(&own.definitions));
+        let is_alike =
+            Arc::ptr_eq(known, own) || (known.types == own.types && known.definitions.is_clone_of(&own.definitions));
         if nodes.len() == 1 || !is_alike {
             return Ok(None);
         }
@@ -154,8 +155,10 @@ impl Layout<'_> {
         let mut scans = vec![Vec::new(); self.nodes.len() - 1];
         for (position, stage) in stages.iter().enumerate() {
             let (own, assignments) = self.divide_stage(stage).map_err(from_datafusion)?;
-            let task = plan_task(stage, &stages[..position], Some(own), None, &state.state).await.map_err(from_datafusion)?;
-            let summarize = |(&node, given): (_, &Assignment)| TaskSummary { node, table_rows: given.rows, report: None };
+            let task =
+                plan_task(stage, &stages[..position], Some(own), None, &state.state).await.map_err(from_datafusion)?;
+            let summarize =
+                |(&node, given): (_, &Assignment)| TaskSummary { node, table_rows: given.rows, report: None };
             let first = if stage.is_spread { 0 } else { self.nodes.len() - 1 };
             *task.link.tasks.lock() = self.nodes.iter().zip(&assignments).skip(first).map(summarize).collect();
             scans.iter_mut().zip(assignments).for_each(|(scans, assignment)| scans.extend(assignment.scans));

@@ -138,7 +138,12 @@ pub(crate) struct StageMessage {
 }
 
 impl StageMessage {
-    pub(crate) fn new(stage: &Stage, all: &[Arc<Stage>], schema: &Schema, functions: &Functions) -> PlanResult<StageMessage> {
+    pub(crate) fn new(
+        stage: &Stage,
+        all: &[Arc<Stage>],
+        schema: &Schema,
+        functions: &Functions,
+    ) -> PlanResult<StageMessage> {
         let keys = if let Exchange::Shuffle(keys) = &stage.exchange { &keys[..] } else { &[] };
         let keys = keys.iter().map(|key| Expression::encode_from(key, stage.plan.schema(), functions));
         Ok(StageMessage {
@@ -249,7 +254,9 @@ impl Fetch {
         match &self.head {
             None => ProducerHead::None,
             Some(Head::Broadcast(readers)) => ProducerHead::BroadcastExec { output_partitions: *readers as usize },
-            Some(Head::Shuffle(bytes)) => ProducerHead::RepartitionExec { partitioning: MaybeEncoded::Encoded(bytes.clone()) },
+            Some(Head::Shuffle(bytes)) => {
+                ProducerHead::RepartitionExec { partitioning: MaybeEncoded::Encoded(bytes.clone()) }
+            }
         }
     }
 }

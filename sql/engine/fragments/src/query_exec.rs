@@ -81,7 +81,8 @@ impl DistributedQueryExec {
 /// Reads the first rows ahead. Returns an error only if it is a node's, and all rows can still be taken back.
 async fn hold_back(started: Result<Batches, Error>, context: &TaskContext) -> Result<Batches, Error> {
     let mut rows = started.unwrap_or_else(|error| stream::iter([Err(to_datafusion(error))]).boxed());
-    let (reservation, mut held) = (MemoryConsumer::new("distributed result").register(context.memory_pool()), Vec::new());
+    let (reservation, mut held) =
+        (MemoryConsumer::new("distributed result").register(context.memory_pool()), Vec::new());
     let rest = loop {
         match rows.try_next().await.map_err(from_datafusion) {
             Ok(Some(batch)) => {
@@ -131,7 +132,10 @@ impl ExecutionPlan for DistributedQueryExec {
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
         let metrics = BaselineMetrics::new(&self.metrics, partition);
         let rows = stream::once(Box::pin(self.clone().run_attempts(context))).try_flatten();
-        Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), rows.map_ok(move |rows| rows.record_output(&metrics)))))
+        Ok(Box::pin(RecordBatchStreamAdapter::new(
+            self.schema(),
+            rows.map_ok(move |rows| rows.record_output(&metrics)),
+        )))
     }
 
     fn children(&self) -> Vec<&Plan> {

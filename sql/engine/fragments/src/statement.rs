@@ -34,7 +34,11 @@ use crate::protocol::{Setting, Statement, decode_values, encode_values, invalid_
 const LONG_TEXT_BYTES: usize = 512;
 
 /// `source` is given if workers are to plan it.
-pub(crate) fn describe_statement(ctx: &QueryContext, committed: &TenantSnapshot, source: Option<&Source>) -> Result<Statement> {
+pub(crate) fn describe_statement(
+    ctx: &QueryContext,
+    committed: &TenantSnapshot,
+    source: Option<&Source>,
+) -> Result<Statement> {
     static DEFAULTS: LazyLock<Settings> = LazyLock::new(Settings::default);
     let changed = ctx.settings.all().zip(DEFAULTS.all()).filter(|((_, value), (_, default))| value != default);
     Ok(Statement {

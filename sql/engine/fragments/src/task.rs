@@ -40,7 +40,9 @@ pub(crate) async fn plan_task(
     state: &SessionState,
 ) -> Result<Task> {
     let (rows, merge) = match plan {
-        Some(plan) if stage.is_partial => plan_partial(plan, state).await.map(|(rows, merge)| (Some(rows), Some(merge)))?,
+        Some(plan) if stage.is_partial => {
+            plan_partial(plan, state).await.map(|(rows, merge)| (Some(rows), Some(merge)))?
+        }
         Some(plan) => (Some(state.query_planner().create_physical_plan(&plan, state).await?), None),
         None => (None, None),
     };

@@ -51,7 +51,12 @@ pub async fn serve_request(database: &Arc<Database>, request: &[u8], channel: &m
 }
 
 /// Runs this node's tasks until the home has all rows, and returns the last response.
-async fn serve_query(database: &Arc<Database>, open: &Open, bytes: usize, channel: &mut dyn Channel) -> Result<Response> {
+async fn serve_query(
+    database: &Arc<Database>,
+    open: &Open,
+    bytes: usize,
+    channel: &mut dyn Channel,
+) -> Result<Response> {
     let fragments = Fragments::of(database);
     let decline = |response| {
         fragments.declined.fetch_add(1, Ordering::Relaxed);
@@ -68,7 +73,9 @@ async fn serve_query(database: &Arc<Database>, open: &Open, bytes: usize, channe
         match Request::from_frame(&channel.receive().await?)? {
             // The task's readers get its error.
             Request::SetPlan(message) => drop(guard.0.set_plan(message).await),
-            Request::Finish(()) => return Ok(Response::Done(Report { tasks: guard.0.list_reports() }.encode_to_vec().into())),
+            Request::Finish(()) => {
+                return Ok(Response::Done(Report { tasks: guard.0.list_reports() }.encode_to_vec().into()));
+            }
             Request::Open(_) | Request::Fetch(_) => return Err(invalid_message()),
         }
     }
@@ -109,7 +116,11 @@ async fn run_while_open<T>(channel: &mut dyn Channel, work: impl Future<Output =
 }
 
 /// Also returns the memory that is reserved for the request. An error is a reason to decline.
-async fn start_execution(database: &Arc<Database>, open: &Open, bytes: usize) -> Result<(ExecutionGuard, impl Send + use<>)> {
+async fn start_execution(
+    database: &Arc<Database>,
+    open: &Open,
+    bytes: usize,
+) -> Result<(ExecutionGuard, impl Send + use<>)> {
     let decline = |reason| Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, reason);
     if open.version != describe_version(database) {
         return Err(decline("it runs another version"));

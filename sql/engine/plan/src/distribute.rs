@@ -70,7 +70,12 @@ pub(crate) fn keep_query(ctx: &QueryContext, query: &ast::Query) -> Option<Arc<a
 pub(crate) enum Origin {
     Text(Box<Source>),
     /// Printed only if the query is large enough to be distributed.
-    Syntax { query: Arc<ast::Query>, types: Vec<SqlType>, parameters: Vec<ScalarValue>, is_forced: bool },
+    Syntax {
+        query: Arc<ast::Query>,
+        types: Vec<SqlType>,
+        parameters: Vec<ScalarValue>,
+        is_forced: bool,
+    },
 }
 
 impl Origin {
@@ -78,7 +83,12 @@ impl Origin {
     pub(crate) fn new(ctx: &QueryContext, planned: &mut Planned, parameters: &[ScalarValue]) -> Option<Origin> {
         planned.source.take().map(Origin::Text).or_else(|| {
             let (query, is_forced) = (planned.query.take()?, read_mode(ctx)?);
-            Some(Origin::Syntax { query, types: planned.parameters.clone(), parameters: parameters.to_vec(), is_forced })
+            Some(Origin::Syntax {
+                query,
+                types: planned.parameters.clone(),
+                parameters: parameters.to_vec(),
+                is_forced,
+            })
         })
     }
 

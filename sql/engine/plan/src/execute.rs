@@ -68,7 +68,12 @@ pub async fn run(ctx: &Arc<QueryContext>, mut planned: Planned, parameters: Vec<
 }
 
 /// The rows of the plan's pipeline, if it has one and the query is small.
-async fn run_direct(ctx: &QueryContext, planned: &Planned, parameters: &[ScalarValue], is_forced: bool) -> Option<RowStream> {
+async fn run_direct(
+    ctx: &QueryContext,
+    planned: &Planned,
+    parameters: &[ScalarValue],
+    is_forced: bool,
+) -> Option<RowStream> {
     planned.generic.as_ref()?.pipeline.as_ref().filter(|_| !is_forced)?.run(ctx, parameters).await
 }
 

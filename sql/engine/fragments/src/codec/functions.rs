@@ -146,7 +146,11 @@ impl Functions {
     }
 
     /// Replaces the function of a call, and leaves any other expression as it is.
-    pub(crate) fn restore_function(&self, expr: &mut Expr, names: &mut dyn Iterator<Item = &FunctionName>) -> Result<()> {
+    pub(crate) fn restore_function(
+        &self,
+        expr: &mut Expr,
+        names: &mut dyn Iterator<Item = &FunctionName>,
+    ) -> Result<()> {
         let Some(kind) = Function::of(expr) else { return Ok(()) };
         let function = match names.next().and_then(|name| name.name.as_ref()) {
             Some(Name::Registered(name)) => self.find_registered(&kind, name),

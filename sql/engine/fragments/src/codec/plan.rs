@@ -51,23 +51,54 @@ struct Qualifier {
 /// What a node has besides its inputs, expressions and columns.
 #[derive(Serialize, Deserialize)]
 enum Operator {
-    Scan { name: Vec<String>, projection: Option<Vec<usize>>, is_protected: bool },
-    Input { stage: usize },
+    Scan {
+        name: Vec<String>,
+        projection: Option<Vec<usize>>,
+        is_protected: bool,
+    },
+    Input {
+        stage: usize,
+    },
     Projection,
     Filter,
-    Alias { name: Vec<String> },
+    Alias {
+        name: Vec<String>,
+    },
     /// The expressions are pairs of keys, and then the filter.
-    Join { kind: String, keys: usize, null_equals_null: bool, null_aware: bool },
-    Aggregate { keys: usize },
+    Join {
+        kind: String,
+        keys: usize,
+        null_equals_null: bool,
+        null_aware: bool,
+    },
+    Aggregate {
+        keys: usize,
+    },
     Window,
     /// For each key, whether it ascends and whether NULL comes first.
-    Sort { directions: Vec<(bool, bool)>, fetch: Option<usize> },
-    Limit { fetch: usize },
-    Union { inputs: usize },
-    Barrier { is_opaque: bool },
-    SizeHint { rows: usize, bytes: usize },
+    Sort {
+        directions: Vec<(bool, bool)>,
+        fetch: Option<usize>,
+    },
+    Limit {
+        fetch: usize,
+    },
+    Union {
+        inputs: usize,
+    },
+    Barrier {
+        is_opaque: bool,
+    },
+    SizeHint {
+        rows: usize,
+        bytes: usize,
+    },
     /// The expressions are the order, and then the keys.
-    TopRows { descending: bool, nulls_first: bool, count: usize },
+    TopRows {
+        descending: bool,
+        nulls_first: bool,
+        count: usize,
+    },
 }
 
 impl Columns {
@@ -118,7 +149,10 @@ pub(crate) fn encode_plan(plan: &LogicalPlan, stages: &[Arc<Stage>], functions: 
     let ((operator, exprs), schema) = (describe_node(plan, stages)?, find_visible_columns(plan)?);
     nodes.push(Node {
         operator: serde_json::to_string(&operator).map_err(|_| refuse("an operator"))?,
-        expressions: exprs.iter().map(|expr| Expression::encode_from(expr, &schema, functions)).collect::<Result<_>>()?,
+        expressions: exprs
+            .iter()
+            .map(|expr| Expression::encode_from(expr, &schema, functions))
+            .collect::<Result<_>>()?,
         columns: Columns::encode_from(plan.schema())?,
     });
     Ok(nodes)
@@ -156,7 +190,9 @@ fn describe_node(node: &LogicalPlan, stages: &[Arc<Stage>]) -> Result<(Operator,
         }
         LogicalPlan::Union(union) => (Operator::Union { inputs: union.inputs.len() }, Vec::new()),
         // Its constants are computed where the home plans its own task.
-        _ if let Some(barrier) = Barrier::of(node) => (Operator::Barrier { is_opaque: barrier.is_opaque() }, Vec::new()),
+        _ if let Some(barrier) = Barrier::of(node) => {
+            (Operator::Barrier { is_opaque: barrier.is_opaque() }, Vec::new())
+        }
         _ if let Some(SizeHint { rows, bytes, .. }) = find_extension(node) => {
             (Operator::SizeHint { rows: *rows, bytes: *bytes }, Vec::new())
         }

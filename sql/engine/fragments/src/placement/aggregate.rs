@@ -30,8 +30,11 @@ impl Placer<'_> {
         let rows = input_size.rows / nodes;
         let groups = size.rows.min(rows);
         let partial = combine(node, vec![input], price_aggregate(aggregate, rows, groups), true)?;
-        let (merged_rows, kept_width) =
-            if keeps_rows(aggregate) { (input_size.rows, input_size.width * rows / groups) } else { (groups * nodes, 0.0) };
+        let (merged_rows, kept_width) = if keeps_rows(aggregate) {
+            (input_size.rows, input_size.width * rows / groups)
+        } else {
+            (groups * nodes, 0.0)
+        };
         let traffic = Traffic { rows: groups * nodes, width: size.width + kept_width, is_partial: true };
         let merging = price_aggregate(aggregate, merged_rows, size.rows);
         let columns = aggregate.schema.columns().into_iter().take(keys.len()).map(Expr::Column);

@@ -25,18 +25,21 @@ impl Placer<'_> {
         size: &NodeSize,
         inputs: &[Candidates],
     ) -> Result<Vec<Candidate>> {
-        if node.inputs().iter().any(|input| check_columns(input.schema()).is_err()) {
+        if node.inputs().into_iter().any(|input| is_sorted(input) || check_columns(input.schema()).is_err()) {
             return Ok(Vec::new());
         }
         let (nodes, mut found) = (self.nodes as f64, Vec::new());
         let rows = [size.inputs[0].rows, size.inputs[1].rows];
         for (kept, sent) in [(0, 1), (1, 0)] {
-            let Some(spread) = inputs[kept].spread.clone().filter(|_| can_split(join.join_type, kept)) else { continue };
+            let Some(spread) = inputs[kept].spread.clone().filter(|_| can_split(join.join_type, kept)) else {
+                continue;
+            };
             if 2.0 * estimate_index_bytes(&size.inputs[sent]) > INDEX_SHARE_MAX * self.find_memory_limit() {
                 continue;
             }
-            let sends = inputs[sent].list().map(|input| self.send_input(input, Exchange::Broadcast, &size.inputs[sent]));
-            let mut sides = vec![spread];
+            let sends =
+                inputs[sent].list().map(|input| self.send_input(input, Exchange::Broadcast, &size.inputs[sent]));
+            let mut sides = vec![self.divide_hint(spread)];
             sides.insert(sent, find_cheapest(sends).expect("there is a candidate at the home"));
             let mut local_rows = rows;
             local_rows[kept] /= nodes;
@@ -44,7 +47,7 @@ impl Placer<'_> {
         }
         let work = price_join(join, rows.map(|rows| rows / nodes), size.rows / nodes);
         for sides in self.shuffle_inputs(join, size, inputs) {
-            found.push(combine_join(node, join, sides, work)?);
+            found.push(combine_join(node, join, sides.into_iter().map(|side| self.divide_hint(side)).collect(), work)?);
         }
         Ok(found)
     }
@@ -82,11 +85,32 @@ impl Placer<'_> {
         sent
     }
 
+    /// Makes the hint of an input describe one node's share of it.
+    fn divide_hint(&self, mut side: Candidate) -> Candidate {
+        if let Some(SizeHint { rows, bytes, input }) = find_extension(&side.plan) {
+            let (rows, bytes) = (rows.div_ceil(self.nodes), bytes.div_ceil(self.nodes));
+            side.plan = wrap_extension(SizeHint { rows, bytes, input: input.clone() });
+        }
+        side
+    }
+
     /// What a node costs in addition if it runs at the home without enough memory.
     pub(super) fn price_memory(&self, node: &LogicalPlan, size: &NodeSize, work: f64) -> f64 {
         let bytes = size.inputs.iter().map(estimate_index_bytes).fold(f64::INFINITY, f64::min);
         let overflows = matches!(node, LogicalPlan::Join(_)) && bytes > INDEX_SHARE_MAX * self.find_memory_limit();
         if overflows { work * OVERFLOW_FACTOR } else { 0.0 }
+    }
+}
+
+/// Whether an input is a subquery that is sorted for no limit. A join on one node can keep that order.
+fn is_sorted(mut input: &LogicalPlan) -> bool {
+    loop {
+        match (input, &input.inputs()[..]) {
+            (LogicalPlan::Sort(sort), _) => return sort.fetch.is_none(),
+            (LogicalPlan::Aggregate(_), _) => return false,
+            (_, [only]) => input = only,
+            _ => return false,
+        }
     }
 }
 

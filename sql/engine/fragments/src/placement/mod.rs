@@ -3,7 +3,7 @@
 //! From the leaves up, each node gets two candidates: the cheapest plan whose rows are all at the home, and the cheapest whose
 //! rows are spread over the nodes, each row on exactly one. An exchange turns one kind into the other, and ends a stage.
 //!
-//! Only a join spreads rows again that were at the home, so the order of a sorted subquery reaches its reader.
+//! Only a join spreads rows again that were at the home, and none of a sorted subquery, whose order must reach its reader.
 
 mod aggregate;
 mod cost;
@@ -163,7 +163,8 @@ impl Placer<'_> {
         let has_hidden_columns = scan.source.schema().fields().len() > snapshot.def.columns.len();
         let can_spread = is_known && !has_hidden_columns && scan.fetch.is_none() && self.is_portable(node);
         // Hot rows stay at the home.
-        let share = (rows as f64 / self.nodes as f64).max(if self.is_forced { 0.0 } else { snapshot.hot_rows() as f64 });
+        let share =
+            (rows as f64 / self.nodes as f64).max(if self.is_forced { 0.0 } else { snapshot.hot_rows() as f64 });
         let price = |rows: f64| price_scan(rows, size.width, scan.filters.len());
         let is_useful = if self.is_forced { rows > 0 } else { share < rows as f64 * GAIN_MIN };
         Ok((price(rows as f64), (can_spread && is_useful).then(|| start_candidate(node, price(share), true))))
@@ -210,7 +211,9 @@ impl Placer<'_> {
                 let input = self.colocate(spread.remove(0), &list_partition_keys(window), &size.inputs[0]);
                 input.map(|input| combine_streaming(node, input, share)).transpose()?
             }
-            (LogicalPlan::Sort(_), Some(spread)) => Some(self.gather_first(node, combine(node, spread, share, true)?, size)?),
+            (LogicalPlan::Sort(_), Some(spread)) => {
+                Some(self.gather_first(node, combine(node, spread, share, true)?, size)?)
+            }
             // The rows of its inputs would alternate.
             (LogicalPlan::Union(_), _) if self.is_ordered => None,
             (LogicalPlan::Union(_), Some(spread)) => Some(combine(node, spread, share, true)?),
@@ -226,7 +229,8 @@ impl Placer<'_> {
         size: &NodeSize,
         mut input: Candidate,
     ) -> Result<Option<Candidate>> {
-        let (SkipType::Literal(skip), FetchType::Literal(Some(fetch))) = (limit.get_skip_type()?, limit.get_fetch_type()?)
+        let (SkipType::Literal(skip), FetchType::Literal(Some(fetch))) =
+            (limit.get_skip_type()?, limit.get_fetch_type()?)
         else {
             return Ok(None);
         };
@@ -280,7 +284,8 @@ fn combine(node: &LogicalPlan, inputs: Vec<Candidate>, work: f64, is_spread: boo
     let cost = work + inputs.iter().map(|input| input.cost).sum::<f64>();
     let stages = inputs.iter().flat_map(|input| input.stages.iter().cloned()).collect();
     let mut inputs = inputs.into_iter();
-    let replace = |_| Ok(Transformed::new(inputs.next().expect("one for each input").plan, true, TreeNodeRecursion::Continue));
+    let replace =
+        |_| Ok(Transformed::new(inputs.next().expect("one for each input").plan, true, TreeNodeRecursion::Continue));
     Ok(Candidate { plan: node.clone().map_children(replace)?.data, cost, stages, is_spread, keys: Vec::new() })
 }
 

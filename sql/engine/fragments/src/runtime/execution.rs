@@ -71,7 +71,8 @@ impl Execution {
         let execution = Arc::new_cyclic(|own: &Weak<Execution>| {
             let own = own.clone();
             let build_session = move |mut query: WorkerQueryContext| {
-                let task = query.builder.config().as_ref().and_then(|given| given.get_extension::<DistributedTaskContext>());
+                let task =
+                    query.builder.config().as_ref().and_then(|given| given.get_extension::<DistributedTaskContext>());
                 std::future::ready(find_execution(&own).map(|own| own.configure_session(task).build()))
             };
             let (worker, ended) = (Worker::from_session_builder(build_session), CancellationToken::new());

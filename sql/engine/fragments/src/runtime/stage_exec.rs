@@ -73,7 +73,9 @@ impl DisplayAs for StageExec {
         let exchange = match &self.link.exchange {
             Exchange::Gather => "gather".to_owned(),
             Exchange::Broadcast => "broadcast".to_owned(),
-            Exchange::Shuffle(keys) => format!("shuffle by [{}]", Vec::from_iter(keys.iter().map(ToString::to_string)).join(", ")),
+            Exchange::Shuffle(keys) => {
+                format!("shuffle by [{}]", Vec::from_iter(keys.iter().map(ToString::to_string)).join(", "))
+            }
         };
         let tasks = Vec::from_iter(self.link.tasks.lock().iter().map(describe_task));
         write!(f, "StageExec: stage={}, {exchange}, tasks=[{}]", self.link.position + 1, tasks.join("; "))

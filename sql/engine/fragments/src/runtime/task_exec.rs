@@ -101,7 +101,9 @@ impl ExecutionPlan for TaskExec {
         let (task, ended) = (self.clone(), find_execution(&self.execution)?.ended.clone());
         let rows = stream::once(async move { task.start(partition, &context) }).try_flatten();
         // The library's broadcast would take a panic for the end of the rows.
-        let rows = AssertUnwindSafe(rows).catch_unwind().map(|batch| batch.unwrap_or_else(|_| internal_err!("a task has panicked")));
+        let rows = AssertUnwindSafe(rows)
+            .catch_unwind()
+            .map(|batch| batch.unwrap_or_else(|_| internal_err!("a task has panicked")));
         Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), stop_at_end(rows.boxed(), ended))))
     }
 
