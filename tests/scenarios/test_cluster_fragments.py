@@ -47,6 +47,8 @@ SHUFFLED = [
     "SELECT shop, id / 9 FROM sales INTERSECT SELECT shop, id / 11 FROM sales ORDER BY 1, 2",
     "SELECT count(*), sum(n) FROM (SELECT id / 2, count(*) n FROM sales GROUP BY 1) g",
     "SELECT count(*) FROM (SELECT DISTINCT price, note FROM sales) d",
+    """SELECT upper(note), length(note), extract(day FROM at), array_agg(id ORDER BY id) FROM sales
+       GROUP BY 1, 2, 3 ORDER BY 1, 3""",
     "SELECT shop, array_agg(id ORDER BY price, id)::text FROM sales GROUP BY 1 ORDER BY 1",
     """SELECT id, rank() OVER w, sum(price) OVER w, count(*) OVER (PARTITION BY shop, note) FROM sales
        WINDOW w AS (PARTITION BY shop ORDER BY price, id) ORDER BY id""",
@@ -58,10 +60,13 @@ SHUFFLED = [
     """WITH totals AS (SELECT id / 9 AS k, sum(price) AS total FROM sales GROUP BY 1)
        SELECT k FROM totals WHERE total = (SELECT max(total) FROM totals) ORDER BY k""",
     # Equal values with other bytes must meet, so only `shop` is hashed.
-    """SELECT count(*) FROM (SELECT shop, CASE WHEN id > 999 THEN 0.0::float8 ELSE '-0' END, round(1::numeric, id::int % 3),
-       array_agg(id ORDER BY id) FROM sales GROUP BY 1, 2, 3) g WHERE cardinality(array_agg) > 0""",
+    """SELECT count(*) FROM (SELECT shop, CASE WHEN id > 999 THEN 0.0::float8 ELSE '-0' END,
+       round(1::numeric, id::int % 3), array_agg(id ORDER BY id) FROM sales GROUP BY 1, 2, 3) g
+       WHERE cardinality(array_agg) > 0""",
 ]
-SLOW_SHUFFLE = "SELECT count(*) FROM (SELECT DISTINCT md5(a.id || ' ' || b.id % 7) FROM sales a, sales b WHERE b.id < 99) d"
+SLOW_SHUFFLE = (
+    "SELECT count(*) FROM (SELECT DISTINCT md5(a.id || ' ' || b.id % 7) FROM sales a, sales b WHERE b.id < 99) d"
+)
 ENDLESS = "SELECT max(a.n + b.n + c.n) FROM wide a, wide b, wide c"
 # It is larger than what the home holds back.
 LARGE = "SELECT n || repeat('x', 1000) FROM wide, generate_series(1, 10)"
@@ -221,9 +226,13 @@ class LocalParts(FragmentRules, ClusterTest):
             self.assertEqual(after[1], retried, statement)
         db = self.connect("off")
         expected = db.rows(f"{totals} ORDER BY 1")
-        self.assertEqual(db.rows("SELECT id, min(total) FROM copied GROUP BY 1 HAVING count(*) = 2 ORDER BY 1"), expected)
+        self.assertEqual(
+            db.rows("SELECT id, min(total) FROM copied GROUP BY 1 HAVING count(*) = 2 ORDER BY 1"), expected
+        )
         self.assertEqual(db.rows("TABLE viewed ORDER BY 1"), expected)
-        self.assertEqual(db.run("SELECT count(*) FROM spenders"), db.run("SELECT count(*) FROM viewed WHERE total > 900"))
+        self.assertEqual(
+            db.run("SELECT count(*) FROM spenders"), db.run("SELECT count(*) FROM viewed WHERE total > 900")
+        )
 
     def test_a_transaction_sees_its_own_rows(self):
         self.db.run("BEGIN")
@@ -321,7 +330,8 @@ class LocalParts(FragmentRules, ClusterTest):
 
     def test_one_key_with_half_of_the_rows_spills(self):
         self.db.run("CREATE TABLE skewed AS SELECT n, n % 2 * n AS k FROM generate_series(1, 600000) n")
-        sql = "SELECT sum(r), max(t) FROM (SELECT lpad(n::text, 40) t, rank() OVER (PARTITION BY k ORDER BY -n) r FROM skewed) w"
+        sql = """SELECT sum(r), max(t)
+                 FROM (SELECT lpad(n::text, 40) t, rank() OVER (PARTITION BY k ORDER BY -n) r FROM skewed) w"""
         expected = self.connect("off").rows(sql)
         wait_until(lambda: "ran again" not in self.explain("ANALYZE SELECT sum(k) FROM skewed"), "the worker's parts")
         self.db.run("SET statement_memory_limit = '8MB'")

@@ -19,6 +19,9 @@ SCHEMA = """
     CREATE SCHEDULE beat EVERY '1 second' WITH (catch_up = 'all', catch_up_window = '1 hour')
         DO INSERT INTO occurrences VALUES (scheduled_at())
 """
+READ = "SELECT value FROM ledger WHERE key = {key}"
+# The same values through two shuffles. A row that only one of them loses becomes NULL.
+SHUFFLED_READ = f"SELECT a.value + 0 * b.value FROM ({READ}) a FULL JOIN ({READ} GROUP BY 1) b ON a.value = b.value"
 # Small sets keep each read, and the check of it, short.
 VALUES_PER_KEY = 24
 # Any other error is a promise that nothing was written.
@@ -80,9 +83,9 @@ class Client:
             self.tenant.latest_key = key
         return outcome == ACKNOWLEDGED
 
-    def read(self):
+    def read(self, query=READ):
         key = self.tenant.latest_key
-        rows, start, end, outcome, via = self.execute(f"SELECT value FROM ledger WHERE key = {key}")
+        rows, start, end, outcome, via = self.execute(query.format(key=key))
         if outcome == ACKNOWLEDGED:
             self.tenant.history.reads.append(Read(key, array("q", (int(row[0]) for row in rows)), start, end, via))
 
@@ -121,6 +124,13 @@ class Client:
             if self.random.random() < 0.05:
                 self.disconnect()
 
+    def read_in_stages(self):
+        """Reads through all nodes, so that faults meet running shuffles."""
+        self.parameters = {"distributed_queries": "force"}
+        while not self.workload.stopping.wait(self.random.uniform(0, 0.3)):
+            if self.connect():
+                self.read(SHUFFLED_READ)
+
 
 class Workload:
     """Runs from `__enter__` to `__exit__`; then call `check`."""
@@ -133,7 +143,7 @@ class Workload:
         for tenant in self.tenants:
             self._create_schema(tenant.name)
             roles = [(Client.work, 15)] * writers + [(Client.watch, 30)] * watchers + [(Client.read_replicas, 15)]
-            for role, timeout in roles:
+            for role, timeout in [*roles, (Client.read_in_stages, 15)]:
                 client = Client(self, tenant, lambda: list(cluster.nodes), self.random.random(), timeout)
                 self.threads.append(threading.Thread(target=self._run_client, args=(role, client), daemon=True))
 

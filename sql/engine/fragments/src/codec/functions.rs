@@ -11,11 +11,13 @@ use datafusion::common::cse::HashNode;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DFSchema, DFSchemaRef, Result};
 use datafusion::execution::SessionStateDefaults;
+use datafusion::functions_aggregate::sum::sum_udaf;
 use datafusion::logical_expr::{
     AggregateUDF, Expr, LogicalPlan, ScalarUDF, Volatility, WindowFunctionDefinition, WindowUDF,
 };
 use sightline_context::query::QueryContext;
-use sightline_context::registry;
+use sightline_context::registry::{self, FunctionFamily};
+use sightline_functions::aggregate::sum_in_order;
 use sightline_passes::traverse::input_schema;
 use sightline_passes::walk::{Walk, WalkNested};
 use sightline_plan::runtime::CachedSessionState;
@@ -63,7 +65,9 @@ impl Function {
 
     /// Whether its result depends on nothing but its arguments, the settings and the catalog.
     fn is_portable(&self) -> bool {
-        static BOUND: LazyLock<HashSet<&str>> = LazyLock::new(|| registry::function_names().collect());
+        static BOUND: LazyLock<HashSet<&str>> = LazyLock::new(|| {
+            registry::entries::<FunctionFamily>().iter().flat_map(|family| family.names.clone()).collect()
+        });
         let Function::Scalar(function) = self else { return true };
         function.signature().volatility != Volatility::Volatile
             && function.as_async().is_none()
@@ -71,7 +75,7 @@ impl Function {
     }
 }
 
-/// DataFusion's own functions, which its rules call whatever is registered under their names.
+/// DataFusion's own functions, which rules call whatever is registered under their names.
 static STOCK: LazyLock<Vec<Function>> = LazyLock::new(|| {
     let scalar = SessionStateDefaults::default_scalar_functions().into_iter().map(Function::Scalar);
     let aggregate = SessionStateDefaults::default_aggregate_functions().into_iter().map(Function::Aggregate);
@@ -114,7 +118,9 @@ pub(crate) struct Functions {
 impl Functions {
     /// `plan` was made from the query's text.
     pub(crate) fn new(ctx: &QueryContext, plan: Option<&LogicalPlan>) -> Result<Functions> {
-        let mut planned = HashMap::new();
+        // An average that is moved below a join becomes this sum.
+        let sum = Function::Aggregate(sum_in_order(sum_udaf()));
+        let mut planned = HashMap::from([(hash_value(&sum), Some(sum))]);
         let (mut pending, mut seen) = (Vec::from_iter(plan.cloned()), HashSet::new());
         while let Some(plan) = pending.pop() {
             plan.apply_nested(|node| {
