@@ -2,11 +2,11 @@
 
 use datafusion::execution::session_state::SessionState;
 use datafusion::logical_expr::utils::grouping_set_to_exprlist;
-use datafusion::logical_expr::{Aggregate, LogicalPlan};
+use datafusion::logical_expr::{Aggregate, Join, JoinType, LogicalPlan};
 use sightline_context::query::QueryContext;
 use sightline_plan::protect::barrier::Barrier;
 
-use crate::estimate::{Estimate, Evidence, estimate_width};
+use crate::estimate::{Estimate, Evidence, estimate_fanout, estimate_width};
 use crate::{SizeHint, TopRows};
 
 /// The assumed size of a source that is no table.
@@ -20,6 +20,8 @@ pub struct NodeSize {
     pub rows: f64,
     /// Bytes of a row in memory.
     pub width: f64,
+    /// For a join, the share of the rows of each input that have a partner by their keys.
+    pub matched: [f64; 2],
     /// In the order of the node's inputs. Empty below the depth that was asked for.
     pub inputs: Vec<NodeSize>,
 }
@@ -41,6 +43,10 @@ fn estimate_node<'a>(
     let (estimates, inputs): (Vec<_>, Vec<_>) =
         inputs.map(|input| estimate_node(ctx, state, input, evidence, depth - 1)).unzip();
     let extension = if let LogicalPlan::Extension(extension) = node { Some(extension.node.as_any()) } else { None };
+    let matched = match (node, &estimates[..]) {
+        (LogicalPlan::Join(join), [left, right]) => estimate_matches(join, left, right),
+        _ => [1.0; 2],
+    };
     let estimate = match (node, &estimates[..]) {
         (LogicalPlan::TableScan(scan), _) => Estimate::of_scan(ctx, state, scan, evidence),
         (_, [input]) if let Some(hint) = extension.and_then(|node| node.downcast_ref::<SizeHint>()) => {
@@ -59,8 +65,14 @@ fn estimate_node<'a>(
         _ => Estimate::of_node(node, estimates),
     };
     let estimate = estimate.unwrap_or_else(|| Estimate::with_rows(UNKNOWN_ROWS));
-    let size = NodeSize { rows: estimate.rows, width: estimate_width(node.schema()), inputs };
+    let size = NodeSize { rows: estimate.rows, width: estimate_width(node.schema()), matched, inputs };
     (estimate, size)
+}
+
+fn estimate_matches(join: &Join, left: &Estimate<'_>, right: &Estimate<'_>) -> [f64; 2] {
+    let semi = Join { join_type: JoinType::LeftSemi, filter: None, ..join.clone() };
+    let on = join.on.iter().map(|(left, right)| (right.clone(), left.clone())).collect();
+    [estimate_fanout(&semi, left, right), estimate_fanout(&Join { on, ..semi }, right, left)]
 }
 
 /// Join ordering assumes that a computed key is as diverse as its argument, but such keys mostly coarsen it.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use datafusion::common::Result;
+use datafusion::execution::memory_pool::MemoryLimit;
 use datafusion::logical_expr::{Expr, Join, JoinType, LogicalPlan};
 use sightline_optimizer::{NodeSize, SizeHint};
 
@@ -34,7 +35,7 @@ impl Placer<'_> {
             let Some(spread) = inputs[kept].spread.clone().filter(|_| can_split(join.join_type, kept)) else {
                 continue;
             };
-            if 2.0 * estimate_index_bytes(&size.inputs[sent]) > INDEX_SHARE_MAX * self.find_memory_limit() {
+            if 2.0 * estimate_index_bytes(rows[sent], &size.inputs[sent]) > self.find_index_limit() {
                 continue;
             }
             let sends =
@@ -43,13 +44,50 @@ impl Placer<'_> {
             sides.insert(sent, find_cheapest(sends).expect("there is a candidate at the home"));
             let mut local_rows = rows;
             local_rows[kept] /= nodes;
-            found.push(combine_join(node, join, sides, price_join(join, local_rows, size.rows / nodes))?);
+            found.push(self.combine_join(node, join, size, sides, local_rows)?);
         }
-        let work = price_join(join, rows.map(|rows| rows / nodes), size.rows / nodes);
         for sides in self.shuffle_inputs(join, size, inputs) {
-            found.push(combine_join(node, join, sides.into_iter().map(|side| self.divide_hint(side)).collect(), work)?);
+            let sides = sides.into_iter().map(|side| self.divide_hint(side)).collect();
+            found.push(self.combine_join(node, join, size, sides, rows.map(|rows| rows / nodes))?);
         }
         Ok(found)
+    }
+
+    /// Returns the join whose larger input has no exchange, and the one of the cheapest inputs.
+    pub(super) fn join_at_home(
+        &self,
+        node: &LogicalPlan,
+        join: &Join,
+        size: &NodeSize,
+        inputs: &[Candidates],
+    ) -> Result<[Candidate; 2]> {
+        let rows = [size.inputs[0].rows, size.inputs[1].rows];
+        let cheapest = inputs.iter().map(|input| input.home.clone()).collect::<Vec<_>>();
+        let (mut direct, probe) = (cheapest.clone(), choose_probe(rows));
+        direct[probe] = inputs[probe].direct.clone();
+        Ok([self.combine_join(node, join, size, direct, rows)?, self.combine_join(node, join, size, cheapest, rows)?])
+    }
+
+    /// `rows` are those of each side on one node.
+    fn combine_join(
+        &self,
+        node: &LogicalPlan,
+        join: &Join,
+        size: &NodeSize,
+        sides: Vec<Candidate>,
+        rows: [f64; 2],
+    ) -> Result<Candidate> {
+        let (probe, is_spread) = (choose_probe(rows), sides[0].is_spread);
+        let (build, filterable) = (1 - probe, sides[probe].filterable);
+        let passed = if filterable.is_some() && drops_unmatched(join, probe) { size.matched[probe] } else { 1.0 };
+        let output_rows = if is_spread { size.rows / self.nodes as f64 } else { size.rows };
+        let work = price_join(join, rows[build], rows[probe], passed, output_rows);
+        let overflows = estimate_index_bytes(rows[build], &size.inputs[build]) > self.find_index_limit();
+        let saved = filterable.unwrap_or(0.0) * (1.0 - passed);
+        let cost = if overflows { work * OVERFLOW_FACTOR } else { work } - saved;
+        let filterable =
+            filterable.map(|below| below - saved + work - price_join(join, rows[build], rows[probe], 0.0, 0.0));
+        Ok(Candidate { filterable, keys: follow_join_keys(join, &sides), ..combine(node, sides, cost, is_spread)? })
     }
 
     /// The ways to bring rows with equal keys to one node. An input that is shuffled by some of the keys may stay.
@@ -94,11 +132,25 @@ impl Placer<'_> {
         side
     }
 
-    /// What a node costs in addition if it runs at the home without enough memory.
-    pub(super) fn price_memory(&self, node: &LogicalPlan, size: &NodeSize, work: f64) -> f64 {
-        let bytes = size.inputs.iter().map(estimate_index_bytes).fold(f64::INFINITY, f64::min);
-        let overflows = matches!(node, LogicalPlan::Join(_)) && bytes > INDEX_SHARE_MAX * self.find_memory_limit();
-        if overflows { work * OVERFLOW_FACTOR } else { 0.0 }
+    /// The most bytes that one index should take on a node.
+    fn find_index_limit(&self) -> f64 {
+        match self.ctx.memory.pool().memory_limit() {
+            MemoryLimit::Finite(bytes) => bytes as f64 * INDEX_SHARE_MAX,
+            MemoryLimit::Infinite | MemoryLimit::Unknown => f64::INFINITY,
+        }
+    }
+}
+
+fn choose_probe(rows: [f64; 2]) -> usize {
+    usize::from(rows[0] <= rows[1])
+}
+
+/// Whether the rows of a side that have no partner can be dropped before the join.
+fn drops_unmatched(join: &Join, side: usize) -> bool {
+    match join.join_type {
+        _ if join.on.is_empty() || join.null_aware => false,
+        JoinType::Inner | JoinType::LeftSemi | JoinType::RightSemi => true,
+        kind => can_split(kind, 1 - side),
     }
 }
 
@@ -124,11 +176,11 @@ fn can_split(kind: JoinType, side: usize) -> bool {
     }
 }
 
-fn combine_join(node: &LogicalPlan, join: &Join, sides: Vec<Candidate>, work: f64) -> Result<Candidate> {
+/// The positions in the output of the columns by which an input was shuffled.
+fn follow_join_keys(join: &Join, sides: &[Candidate]) -> Vec<usize> {
     let has_both = matches!(join.join_type, JoinType::Inner | JoinType::Right);
     let offsets = [0, if has_both { join.left.schema().fields().len() } else { 0 }];
     // The columns of another side may be NULL on any node.
     let side = (0..2).find(|&side| can_split(join.join_type, side) && !sides[side].keys.is_empty());
-    let keys = side.map(|side| sides[side].keys.iter().map(|key| key + offsets[side]).collect()).unwrap_or_default();
-    Ok(Candidate { keys, ..combine(node, sides, work, true)? })
+    side.map(|side| sides[side].keys.iter().map(|key| key + offsets[side]).collect()).unwrap_or_default()
 }

@@ -14,7 +14,6 @@ use std::sync::Arc;
 
 use datafusion::common::Result;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
-use datafusion::execution::memory_pool::MemoryLimit;
 use datafusion::execution::session_state::SessionState;
 use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
 use datafusion::logical_expr::{Expr, FetchType, Limit, LogicalPlan, SkipType, TableScan, Window};
@@ -24,7 +23,7 @@ use sightline_optimizer::{NodeSize, estimate_sizes, rewrite_shared_queries};
 use sightline_passes::walk::Walk;
 use sightline_storage::snapshot::TenantSnapshot;
 
-use self::cost::{STAGE, price_exchange, price_node, price_scan, strip_aliases};
+use self::cost::{QUERY, STAGE, price_exchange, price_node, price_search, strip_aliases};
 use crate::codec::functions::Functions;
 use crate::codec::plan::{build_limit, check_node};
 use crate::stage::{Exchange, Stage, StageInput, find_table};
@@ -45,6 +44,9 @@ const PRUNED_ROWS_MIN: u64 = 100_000;
 struct Candidate {
     plan: LogicalPlan,
     cost: f64,
+    /// The part of the cost that falls if a join above gives the scan a filter. None if no filter would reach a scan, since
+    /// none crosses an exchange.
+    filterable: Option<f64>,
     /// All that it reads, each after its inputs.
     stages: Vec<Arc<Stage>>,
     is_spread: bool,
@@ -54,6 +56,8 @@ struct Candidate {
 
 struct Candidates {
     home: Candidate,
+    /// Also at the home, but with no exchange above the scan that a join could filter.
+    direct: Candidate,
     spread: Option<Candidate>,
 }
 
@@ -110,28 +114,41 @@ impl Placer<'_> {
     fn place_node(&self, node: &LogicalPlan, size: &NodeSize, depth: usize) -> Result<Candidates> {
         self.ctx.limits.check().map_err(to_datafusion)?;
         if depth == 0 || self.stays_home(node)? {
-            return Ok(Candidates { home: start_candidate(node, 0.0, false), spread: None });
+            let home = start_candidate(node, 0.0, None, false);
+            return Ok(Candidates { direct: home.clone(), home, spread: None });
         }
-        let (work, spread) = match node {
-            LogicalPlan::TableScan(scan) => self.place_scan(node, scan, size)?,
-            _ => (price_node(node, size), None),
-        };
+        let work = price_node(node, size);
         let inputs = node.inputs().into_iter().zip(&size.inputs);
         let inputs = inputs.map(|(input, size)| self.place_node(input, size, depth - 1)).collect::<Result<Vec<_>>>()?;
-        let mut home = combine(node, inputs.iter().map(|input| input.home.clone()).collect(), work, false)?;
-        home.cost += if self.is_forced { FORCED_PENALTY } else { self.price_memory(node, size, work) };
-        self.place_subqueries(&mut home, depth - 1)?;
-        // Those that end at the home have a gather already.
-        let mut others = Vec::from_iter(spread);
+        let (own, subqueries) = self.place_subqueries(node, depth - 1)?;
+        let mut others = Vec::new();
+        let mut at_home = match node {
+            LogicalPlan::TableScan(scan) => {
+                let (home, spread) = self.place_scan(node, scan, work)?;
+                others.extend(spread);
+                [home.clone(), home]
+            }
+            LogicalPlan::Join(join) => self.join_at_home(&own, join, size, &inputs)?,
+            _ => [
+                combine(&own, inputs.iter().map(|input| input.direct.clone()).collect(), work, false)?,
+                combine(&own, inputs.iter().map(|input| input.home.clone()).collect(), work, false)?,
+            ],
+        };
+        for candidate in &mut at_home {
+            candidate.cost += if self.is_forced { FORCED_PENALTY } else { 0.0 };
+            candidate.stages.extend(subqueries.iter().cloned());
+        }
         if inputs.iter().any(|input| input.spread.is_some()) {
             others = self.spread_node(node, size, &inputs, work)?;
         }
+        // Those that end at the home have a gather already.
         let (spread, gathered): (Vec<_>, Vec<_>) = others.into_iter().partition(|other| other.is_spread);
-        let spread = find_cheapest(spread);
+        let ([direct, home], spread) = (at_home, find_cheapest(spread));
         let whole = spread.clone().map(|spread| self.add_exchange(spread, Exchange::Gather, size.into()));
-        let best = find_cheapest(gathered.into_iter().chain(whole));
-        let share_max = if home.stages.is_empty() { GAIN_MIN } else { 1.0 };
-        Ok(Candidates { home: best.filter(|best| best.cost < home.cost * share_max).unwrap_or(home), spread })
+        let best = find_cheapest(gathered.into_iter().chain(whole).chain([home]));
+        let share_max = if self.is_forced { 1.0 } else { GAIN_MIN };
+        let home = best.filter(|best| best.cost < direct.cost * share_max).unwrap_or_else(|| direct.clone());
+        Ok(Candidates { home, direct, spread })
     }
 
     /// Whether nothing below a node is distributed.
@@ -151,9 +168,9 @@ impl Placer<'_> {
         })
     }
 
-    /// Returns the cost at the home, and the spread scan.
-    fn place_scan(&self, node: &LogicalPlan, scan: &TableScan, size: &NodeSize) -> Result<(f64, Option<Candidate>)> {
-        let Some(table) = find_table(scan) else { return Ok((0.0, None)) };
+    /// Returns the scan at the home, and the spread one. `work` is the cost of returning its rows.
+    fn place_scan(&self, node: &LogicalPlan, scan: &TableScan, work: f64) -> Result<(Candidate, Option<Candidate>)> {
+        let Some(table) = find_table(scan) else { return Ok((start_candidate(node, work, None, false), None)) };
         let snapshot = table.snapshot();
         let rows = match snapshot.rows() {
             rows if self.is_forced || rows < PRUNED_ROWS_MIN => rows,
@@ -163,29 +180,28 @@ impl Placer<'_> {
         let has_hidden_columns = scan.source.schema().fields().len() > snapshot.def.columns.len();
         let can_spread = is_known && !has_hidden_columns && scan.fetch.is_none() && self.is_portable(node);
         // Hot rows stay at the home.
-        let share =
-            (rows as f64 / self.nodes as f64).max(if self.is_forced { 0.0 } else { snapshot.hot_rows() as f64 });
-        let price = |rows: f64| price_scan(rows, size.width, scan.filters.len());
-        let is_useful = if self.is_forced { rows > 0 } else { share < rows as f64 * GAIN_MIN };
-        Ok((price(rows as f64), (can_spread && is_useful).then(|| start_candidate(node, price(share), true))))
+        let hot = if self.is_forced { 0.0 } else { snapshot.hot_rows() as f64 / rows.max(1) as f64 };
+        let (share, cost) = (hot.max(1.0 / self.nodes as f64), price_search(rows as f64, &scan.filters) + work);
+        let spread = start_candidate(node, cost * share, Some(work * share), true);
+        Ok((
+            start_candidate(node, cost, Some(work), false),
+            (can_spread && rows > 0 && share < GAIN_MIN).then_some(spread),
+        ))
     }
 
-    /// Each subquery that is left runs once, and is a query of its own.
-    fn place_subqueries(&self, home: &mut Candidate, depth: usize) -> Result<()> {
-        if matches!(home.plan, LogicalPlan::TableScan(_)) {
-            return Ok(());
-        }
+    /// Each subquery that is left runs once, and is a query of its own. Returns the node that reads them, and their stages.
+    fn place_subqueries(&self, node: &LogicalPlan, depth: usize) -> Result<(LogicalPlan, Vec<Arc<Stage>>)> {
+        let mut stages = Vec::new();
         let place = |subquery: LogicalPlan| {
             let LogicalPlan::Subquery(mut subquery) = subquery else { return Ok(Transformed::no(subquery)) };
-            if subquery.outer_ref_columns.is_empty() {
+            if subquery.outer_ref_columns.is_empty() && !matches!(node, LogicalPlan::TableScan(_)) {
                 let placed = self.place_query(&subquery.subquery, depth)?;
                 subquery.subquery = Arc::new(placed.plan);
-                home.stages.extend(placed.stages);
+                stages.extend(placed.stages);
             }
             Ok(Transformed::yes(LogicalPlan::Subquery(subquery)))
         };
-        home.plan = std::mem::take(&mut home.plan).map_subqueries(place)?.data;
-        Ok(())
+        Ok((node.clone().map_subqueries(place)?.data, stages))
     }
 
     /// The ways to run a node on all nodes. One of its inputs can be spread.
@@ -246,47 +262,50 @@ impl Placer<'_> {
 
     /// Ends a stage, and returns the leaf that reads it.
     fn add_exchange(&self, input: Candidate, exchange: Exchange, traffic: Traffic) -> Candidate {
-        let Candidate { plan, mut cost, mut stages, is_spread, keys: _ } = input;
+        let Candidate { plan, mut cost, mut stages, is_spread, .. } = input;
         let nodes = self.nodes as f64;
         cost += price_exchange(&exchange, is_spread, traffic.rows, traffic.width, nodes);
-        cost += if self.is_forced { 0.0 } else { STAGE * self.state.config().target_partitions() as f64 };
+        let is_gathered = matches!(exchange, Exchange::Gather);
+        let delay = if is_gathered { QUERY + STAGE } else { STAGE };
+        cost += if self.is_forced { 0.0 } else { delay * self.state.config().target_partitions() as f64 };
         let (rows, keys) = match &exchange {
             Exchange::Shuffle(keys) => (traffic.rows / nodes, keys::find_positions(keys, plan.schema())),
             _ => (traffic.rows, Vec::new()),
         };
-        let (output, is_gathered) = (StageInput::new(plan.schema().clone()), matches!(exchange, Exchange::Gather));
+        let output = StageInput::new(plan.schema().clone());
         let leaf = output.to_plan();
         let (is_partial, rows) = (traffic.is_partial, rows as usize);
         stages.push(Arc::new(Stage { plan, exchange, is_spread, is_partial, rows, output }));
-        Candidate { plan: leaf, cost, stages, is_spread: !is_gathered, keys }
+        Candidate { plan: leaf, cost, filterable: None, stages, is_spread: !is_gathered, keys }
     }
 
     fn is_portable(&self, node: &LogicalPlan) -> bool {
         let checked = check_node(node, self.functions);
         checked.inspect_err(|_| tracing::trace!("an operator stays at the home")).is_ok()
     }
-
-    /// The most that a statement may hold on one node.
-    fn find_memory_limit(&self) -> f64 {
-        match self.ctx.memory.pool().memory_limit() {
-            MemoryLimit::Finite(bytes) => bytes as f64,
-            MemoryLimit::Infinite | MemoryLimit::Unknown => f64::INFINITY,
-        }
-    }
 }
 
-fn start_candidate(leaf: &LogicalPlan, cost: f64, is_spread: bool) -> Candidate {
-    Candidate { plan: leaf.clone(), cost, stages: Vec::new(), is_spread, keys: Vec::new() }
+fn start_candidate(leaf: &LogicalPlan, cost: f64, filterable: Option<f64>, is_spread: bool) -> Candidate {
+    Candidate { plan: leaf.clone(), cost, filterable, stages: Vec::new(), is_spread, keys: Vec::new() }
 }
 
 /// A node on top of these inputs.
 fn combine(node: &LogicalPlan, inputs: Vec<Candidate>, work: f64, is_spread: bool) -> Result<Candidate> {
     let cost = work + inputs.iter().map(|input| input.cost).sum::<f64>();
     let stages = inputs.iter().flat_map(|input| input.stages.iter().cloned()).collect();
+    let passes_filters = !matches!(node, LogicalPlan::Limit(_) | LogicalPlan::Sort(_) | LogicalPlan::Window(_));
+    let filterable = inputs.iter().map(|input| input.filterable).chain([passes_filters.then_some(work)]).sum();
     let mut inputs = inputs.into_iter();
     let replace =
         |_| Ok(Transformed::new(inputs.next().expect("one for each input").plan, true, TreeNodeRecursion::Continue));
-    Ok(Candidate { plan: node.clone().map_children(replace)?.data, cost, stages, is_spread, keys: Vec::new() })
+    Ok(Candidate {
+        plan: node.clone().map_children(replace)?.data,
+        cost,
+        filterable,
+        stages,
+        is_spread,
+        keys: Vec::new(),
+    })
 }
 
 /// A node that leaves each row on the node where it is.
