@@ -176,7 +176,8 @@ class LocalParts(FragmentRules, ClusterTest):
     def test_large_queries_are_distributed_by_default(self):
         self.db.run("CREATE TABLE big AS SELECT n, n % 5 k FROM generate_series(1, 1100000) n")
         self.db.run("DELETE FROM big WHERE n IN (7, 600000, 1099999)")
-        db, sql = self.connect("on"), "SELECT k, count(*), sum(n) FROM big GROUP BY k ORDER BY k"
+        db = self.connect("on")
+        sql = "SELECT k, sum(n) FROM big WHERE n::text LIKE '%1_1%' OR n::text LIKE '%2_2%' GROUP BY k ORDER BY k"
         line = wait_until(lambda: self.explain(sql, db), "the worker's copy of the parts")
         own, other = map(int, re.findall(r"node \d+: (\d+) rows", line))
         self.assertEqual(own + other, 1099997)
@@ -191,7 +192,7 @@ class LocalParts(FragmentRules, ClusterTest):
         # A worker reports missing parts late, so it may be left out for a moment after it seemed ready.
         wait_until(runs_on_worker, "a share that the worker runs")
         for shuffled in (
-            "SELECT max(c) FROM (SELECT n, sum(k) c FROM big GROUP BY n) g",
+            "SELECT max(c) FROM (SELECT cardinality(array_agg(k)) c FROM big GROUP BY n) g",
             "SELECT max(r) FROM (SELECT rank() OVER (PARTITION BY n / 10 ORDER BY k) r FROM big) w",
         ):
             self.assertIn("shuffle by", self.explain(shuffled, db), shuffled)

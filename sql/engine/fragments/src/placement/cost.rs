@@ -21,7 +21,7 @@ const CALL: f64 = 3.0;
 const PATTERN: f64 = 15.0;
 /// For each row, and each key or aggregate.
 const EXPRESSION: f64 = 2.0;
-const GROUP: f64 = 50.0;
+const GROUP: f64 = 20.0;
 /// For each row of an aggregate that keeps its rows.
 const COLLECTED_ROW: f64 = 40.0;
 const BUILD_ROW: f64 = 20.0;
