@@ -1,8 +1,9 @@
 //! Replicates the log of each group between the nodes of a cluster, with raft.
 //!
 //! [`core`] decides and does no I/O; [`peer`] connects nodes; [`parts`] copies Parquet files; [`Cluster`] joins them with
-//! the storage engine. See `docs/internals/replication.md`.
+//! the storage engine; [`compute`] connects nodes that replicate nothing. See `docs/internals/replication.md`.
 
+pub mod compute;
 pub mod core;
 pub mod parts;
 pub mod peer;

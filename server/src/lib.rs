@@ -5,6 +5,7 @@ pub mod cli;
 pub mod cluster;
 pub mod demo;
 mod exports;
+mod http_ports;
 mod initial_password;
 mod interfaces;
 mod io_watchdog;
@@ -16,6 +17,8 @@ pub mod parquet_to_csv;
 mod password_reset;
 pub mod pg;
 mod running_config;
+mod service;
+mod signals;
 pub mod telemetry;
 mod test_overrides;
 

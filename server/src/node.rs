@@ -8,18 +8,14 @@
 //! 5. what runs by itself begins, and what a crash has left of it;
 //! 6. PostgreSQL clients are let in, `/ready` turns 200, and one line on standard output says so.
 
-use std::io::{IsTerminal, Write};
 use std::net::SocketAddr;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
-use axum::extract::{ConnectInfo, Request, State};
-use axum::middleware::Next;
-use futures::TryFutureExt;
 use sightline_auth::network::NetworkOptions;
 use sightline_auth::sessions::Lifetimes;
+use sightline_context::secret_key::SecretKey;
 use sightline_encryption::Keyring;
 use sightline_macros::boxed;
 use sightline_replication::Cluster;
@@ -29,10 +25,7 @@ use sightline_server_core::config::Config;
 use sightline_server_core::readiness::Phase;
 use sightline_server_core::relay::Relay;
 use sightline_server_core::{authenticate, config, logging, metrics, secret_key, tls};
-use sightline_server_flight as flight;
 use sightline_server_http::caller::Open;
-use sightline_server_http::edge::Edge;
-use sightline_server_http::listener::{HttpListener, Remote};
 use sightline_server_http::router::Shared;
 use sightline_server_http::stop::end_requests;
 use sightline_server_http::upload::Uploads;
@@ -43,28 +36,23 @@ use sightline_storage::encryption::Key;
 use sightline_storage::engine::{Engine, Options};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::net::{TcpListener, TcpSocket};
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
+use crate::cluster::compute::ComputeNode;
 use crate::cluster::startup::Membership;
+use crate::http_ports::HttpPorts;
 use crate::interfaces::{build_router, start_relays};
 use crate::outbound::Outbound;
 use crate::pg::listen::{LoginOptions, PgOptions, serve_with};
 use crate::running_config::{Consumers, RunningConfig, update_log_level};
+use crate::service::Service;
+use crate::signals::{Running, run_until_signal};
 use crate::{jobs, master_keys, telemetry, test_overrides};
-
-/// How long a stop waits for connections to end their statements before it leaves them. They are cancelled at once, so
-/// this is only for one that does not listen.
-const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Connections the kernel queues for us while we are busy accepting: a pool of clients starts all at once.
 const BACKLOG: u32 = 1024;
-
-/// How long the ready line waits for the cluster. It is printed even without a majority.
-const CLUSTER_READY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A running node. Dropping it leaves its tasks running: call [`Node::stop`].
 pub struct Node {
@@ -96,31 +84,25 @@ pub struct Node {
 #[boxed]
 pub async fn run(config: Config) -> Result<()> {
     let _log = logging::start_with(&config)?;
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    let mut hangup = signal(SignalKind::hangup())?;
-    let node = tokio::select! {
-        node = start(config) => node?,
-        _ = terminate.recv() => return Ok(()),
-        _ = interrupt.recv() => return Ok(()),
-    };
-    let announce = async {
-        let _ready = tokio::time::timeout(CLUSTER_READY_TIMEOUT, node.wait_for_cluster()).await;
-        say_ready(&node)?;
-        while hangup.recv().await.is_some() {
-            sightline_config::reload_on_signal(&node.database).await;
-        }
-        std::future::pending::<Result<()>>().await
-    };
-    tokio::select! {
-        biased;
-        failed = announce => failed?,
-        _ = terminate.recv() => info!("stopping: SIGTERM"),
-        _ = interrupt.recv() => info!("stopping: SIGINT"),
+    match config.compute {
+        true => Box::pin(run_until_signal(ComputeNode::start(config))).await,
+        false => Box::pin(run_until_signal(start(config))).await,
     }
-    tokio::select! {
-        stopped = node.stop() => stopped,
-        _ = interrupt.recv() => Err(Error::new(SqlState::ADMIN_SHUTDOWN, "stopped at once: SIGINT came again")),
+}
+
+impl Running for Node {
+    fn database(&self) -> &Database {
+        &self.database
+    }
+
+    fn describe_start(&self, is_terminal: bool) -> String {
+        // Scripts expect exactly one line, and find the address in the log.
+        let console = format!("\nconsole: http://{}{}", self.http_address, sightline_server_console::PATH);
+        self.ready_line() + if is_terminal { &console } else { "" }
+    }
+
+    async fn stop(self) -> Result<()> {
+        Node::stop(self).await
     }
 }
 
@@ -138,30 +120,11 @@ pub async fn start(config: Config) -> Result<Node> {
     let signer = authenticate::load_signer(config.jwt_key_file.as_deref())?;
     let pg_socket = bind(config.pg_listen, "pg_listen")?;
     let http_socket = bind(config.http_listen, "http_listen")?;
-
-    let shared = Arc::new(Shared {
-        public_tenant_metrics: config.metrics_public_tenants,
-        console_dir: config.console_dir.clone(),
-        ..Shared::default()
-    });
-    let http_listener = listen(http_socket, "http_listen")?;
-    let http_address = http_listener.local_addr()?;
     let flight_socket =
         config.flight_listen.map(|address| listen(bind(address, "flight_listen")?, "flight_listen")).transpose()?;
     let flight_address = flight_socket.as_ref().map(TcpListener::local_addr).transpose()?;
-    // A missing certificate is created later, when this process has the data directory.
-    let early_tls = if tls::has_certificate(&config) { tls::build_http_acceptor(&config)? } else { None };
-    let (http_tls, pending_tls) = watch::channel(early_tls);
-    let wrap =
-        |socket| HttpListener::new(socket, config.tls.then(|| pending_tls.clone()), config.authentication_timeout);
-    let edge = watch::Sender::new(Arc::new(Edge::new(&config)));
-    let flight = flight_socket.map(|socket| (wrap(socket).for_grpc(), flight::build_router(&shared)));
-    let listeners = std::iter::once((wrap(http_listener), build_router(Arc::clone(&shared)))).chain(flight);
-    let http = Service::start(|stop| {
-        let serve =
-            |(listener, routes)| serve_http(listener, routes, edge.subscribe(), Arc::clone(&shared), stop.clone());
-        futures::future::try_join_all(listeners.map(serve)).map_ok(drop)
-    });
+    let HttpPorts { shared, address: http_address, edge, tls: http_tls, service: http } =
+        HttpPorts::start(&config, http_socket, flight_socket, build_router)?;
 
     let opened = Box::pin(open(&config)).await;
     let own_config = config;
@@ -333,42 +296,11 @@ impl Node {
         closed
     }
 
-    async fn wait_for_cluster(&self) {
-        while self.engine.agreement().is_some_and(|agreement| agreement.status().unready.is_some()) {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    }
-
     /// The line that tells a person or a script where to connect.
     pub fn ready_line(&self) -> String {
         let (pg, http) = (self.pg_address, self.http_address);
         let flight = self.flight_address.map(|address| format!(" grpc://{address}")).unwrap_or_default();
         format!("sightline {VERSION} ready: postgres://sightline@{pg}/sightline http://{http}{flight}")
-    }
-}
-
-/// A listener's task and the token that ends it.
-struct Service {
-    stop: CancellationToken,
-    task: JoinHandle<Result<()>>,
-}
-
-impl Service {
-    fn start<F: Future<Output = Result<()>> + Send + 'static>(run: impl FnOnce(CancellationToken) -> F) -> Service {
-        let stop = CancellationToken::new();
-        let task = tokio::spawn(run(stop.clone()));
-        Service { stop, task }
-    }
-
-    /// Ends the task and waits for it; what went wrong in it is for the log, a stop goes on.
-    async fn stop(self, name: &'static str) {
-        self.stop.cancel();
-        match tokio::time::timeout(STOP_TIMEOUT, self.task).await {
-            Ok(Ok(Ok(()))) => {}
-            Ok(Ok(Err(error))) => warn!(name, %error, "listener ended with an error"),
-            Ok(Err(error)) => warn!(name, %error, "listener panicked"),
-            Err(_) => warn!(name, "listener did not stop in time and is left"),
-        }
     }
 }
 
@@ -475,8 +407,22 @@ async fn open(config: &Config) -> Result<Opened> {
     if membership.is_none() {
         Box::pin(crate::initial_password::apply(config, &engine)).await?;
     }
-    crate::allocator::start_purging(Arc::downgrade(&engine), config.memory_limit)?;
-    crate::io_watchdog::start_watchdog(Arc::downgrade(&engine))?;
+    let database = open_database(&engine, config, max_connections, secret_key)?;
+    if membership.is_none() {
+        database.drop_leftovers().await;
+    }
+    Ok(Opened { engine, database, keyring, membership, config: config.clone() })
+}
+
+/// Also starts the threads that watch over its statements.
+pub(crate) fn open_database(
+    engine: &Arc<Engine>,
+    config: &Config,
+    max_connections: usize,
+    secret_key: SecretKey,
+) -> Result<Arc<Database>> {
+    crate::allocator::start_purging(Arc::downgrade(engine), config.memory_limit)?;
+    crate::io_watchdog::start_watchdog(Arc::downgrade(engine))?;
     let options = DatabaseOptions {
         threads: config.threads,
         max_connections,
@@ -487,11 +433,7 @@ async fn open(config: &Config) -> Result<Opened> {
         secret_key,
         s3_files: Arc::new(S3Files::new(config.s3_for_files(), config.s3_files.clone())),
     };
-    let database = Database::new(Arc::clone(&engine), options)?;
-    if membership.is_none() {
-        database.drop_leftovers().await;
-    }
-    Ok(Opened { engine, database, keyring, membership, config: config.clone() })
+    Database::new(Arc::clone(engine), options)
 }
 
 /// Opens storage again if stored settings change its sizes: it had to be open for them to be read.
@@ -510,27 +452,12 @@ async fn resize_engine(engine: Arc<Engine>, own: &Config, config: &Config, keys:
         .map_err(|e| e.hint("To start without the values of ALTER SYSTEM, set SIGHTLINE_IGNORE_STORED_SETTINGS=true."))
 }
 
-async fn record_usage(database: Arc<Database>, interval: Option<Duration>, stop: CancellationToken) -> Result<()> {
-    sightline_quotas::record_usage(&database, interval, stop).await;
-    Ok(())
-}
-
-async fn serve_http(
-    listener: HttpListener,
-    routes: Router,
-    edge: watch::Receiver<Arc<Edge>>,
-    shared: Arc<Shared>,
+pub(crate) async fn record_usage(
+    database: Arc<Database>,
+    interval: Option<Duration>,
     stop: CancellationToken,
 ) -> Result<()> {
-    let guard = move |remote: ConnectInfo<Remote>, request: Request, next: Next| {
-        let edge = Arc::clone(&edge.borrow());
-        sightline_server_http::edge::guard(State(edge), remote, request, next)
-    };
-    let observer = axum::middleware::from_fn_with_state(shared, sightline_server_http::observe::observe);
-    let endpoints = routes.layer(axum::middleware::from_fn(guard)).layer(observer);
-    axum::serve(listener, endpoints.into_make_service_with_connect_info::<Remote>())
-        .with_graceful_shutdown(stop.cancelled_owned())
-        .await?;
+    sightline_quotas::record_usage(&database, interval, stop).await;
     Ok(())
 }
 
@@ -558,19 +485,8 @@ fn cannot_listen(address: SocketAddr, key: &str, e: std::io::Error) -> Error {
     error.hint(format!("Is another sightline running? Choose another address with --{flag}.")).source(e)
 }
 
-fn say_ready(node: &Node) -> Result<()> {
-    let mut out = std::io::stdout().lock();
-    writeln!(out, "{}", node.ready_line())?;
-    // Scripts expect exactly one line, and find the address in the log.
-    if out.is_terminal() {
-        writeln!(out, "console: http://{}{}", node.http_address, sightline_server_console::PATH)?;
-    }
-    out.flush()?;
-    Ok(())
-}
-
 /// Says aloud what a production node should not have.
-fn warn_of(config: &Config) {
+pub(crate) fn warn_of(config: &Config) {
     if config.unsafe_no_sync {
         warn!("unsafe_no_sync is on: a power cut LOSES what was acknowledged; this is for tests only");
     }

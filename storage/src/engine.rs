@@ -2,6 +2,7 @@
 
 mod arrived;
 mod cluster;
+mod compute;
 mod history;
 mod oids;
 
@@ -32,6 +33,7 @@ use crate::cluster::parts::{ClusterParts, open_store};
 use crate::cluster::{Identity, NodeId, not_held, offline};
 use crate::column_cache::{self, ColumnCache};
 use crate::command::{Applied, Command, Op, Outcome};
+use crate::compute::Copies;
 use crate::directory::{Directory, FORMAT_ALONE, no_room_to_spill, spare_bytes, sweep};
 use crate::encryption::convert::open_directory;
 use crate::encryption::{Encryption, Key};
@@ -118,6 +120,8 @@ pub struct Engine {
     pub(crate) log: LocalLog,
     pub(crate) parts: PartStore,
     cluster_parts: Option<Arc<ClusterParts>>,
+    /// Set on a compute node.
+    pub(crate) copies: Option<Arc<Copies>>,
     finder: Finder,
     columns: Arc<ColumnCache>,
     flusher: Flusher,
@@ -239,6 +243,7 @@ impl Engine {
             log,
             parts,
             cluster_parts,
+            copies: None,
             finder,
             columns,
             flusher,

@@ -27,6 +27,7 @@ pub mod clock;
 pub mod cluster;
 pub mod column_cache;
 pub mod command;
+pub mod compute;
 pub mod encryption;
 pub mod engine;
 pub mod failpoint;

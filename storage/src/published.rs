@@ -130,6 +130,22 @@ impl Published {
         self.applied[new.group.0 as usize].send_replace(new.applied);
     }
 
+    /// On a compute node: shows a member's meta catalog.
+    pub(crate) fn replace_meta(&self, meta: MetaCatalog) {
+        *self.meta.write() = Arc::new(meta);
+        self.applied[META_GROUP.0 as usize].send_modify(|applied| applied.0 += 1);
+    }
+
+    /// On a compute node: shows a tenant that has no rows.
+    pub(crate) fn insert_tenant(&self, snapshot: Arc<TenantSnapshot>) {
+        self.tenants.write().insert(snapshot.tenant, snapshot);
+    }
+
+    /// On a compute node: forgets such a tenant.
+    pub(crate) fn remove_tenant(&self, id: TenantId) {
+        self.tenants.write().remove(&id);
+    }
+
     /// Adds a whole group to the counts of memory, or with `sign` -1 subtracts it.
     fn count_group(&self, group: &GroupState, sign: i64) {
         let tables = || group.tenants.values().flat_map(|tenant| tenant.tables.values());

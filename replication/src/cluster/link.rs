@@ -20,6 +20,7 @@ use tokio::sync::{Notify, oneshot};
 
 use super::driver::{Driver, Input};
 use super::state::State;
+use crate::compute::Registry;
 use crate::core::Core;
 use crate::peer::Peers;
 
@@ -37,6 +38,7 @@ pub(super) struct Link {
     pub(super) homes: Arc<Homes>,
     pub(super) peers: Peers,
     pub(super) state: Mutex<State>,
+    pub(super) compute_nodes: Arc<Registry>,
     /// Set while replication runs. Its lock is taken before that of `state`.
     pub(super) driver: Mutex<Option<Box<Driver>>>,
     /// Of the last barrier. Only the driver raises it, before it sends the request.
@@ -66,6 +68,7 @@ impl Link {
             me: engine.node(),
             tick,
             homes: replica.homes(),
+            compute_nodes: Arc::new(Registry::new(peers.clone())),
             peers,
             state: Mutex::new(State { failure: Some("starting".to_string()), ..State::default() }),
             driver: Mutex::default(),
@@ -237,6 +240,7 @@ impl Agreement for Link {
         ClusterStatus {
             unready: self.find_unready(&mut state, &meta.cluster),
             nodes: state.describe_nodes(self.me, &meta.cluster, self.clock.now_us()),
+            compute_nodes: self.compute_nodes.describe_nodes(),
             groups: state.describe_groups(self.me),
             elections: state.counts.elections,
             handovers: state.counts.handovers,

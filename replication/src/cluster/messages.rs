@@ -131,11 +131,11 @@ pub(super) struct SnapshotHeader {
     pub(super) term: u64,
 }
 
-pub(super) fn encode(message: &impl prost::Message) -> Bytes {
+pub(crate) fn encode(message: &impl prost::Message) -> Bytes {
     message.encode_to_vec().into()
 }
 
-pub(super) fn decode<M: prost::Message + Default>(bytes: Bytes) -> Result<M> {
+pub(crate) fn decode<M: prost::Message + Default>(bytes: Bytes) -> Result<M> {
     M::decode(bytes).map_err(|e| malformed().source(e))
 }
 

@@ -18,7 +18,7 @@ mod holdings;
 mod join;
 mod leader;
 mod link;
-mod messages;
+pub(crate) mod messages;
 mod premises;
 mod reports;
 mod roster;
@@ -28,7 +28,6 @@ mod state;
 mod tests;
 
 use std::sync::{Arc, OnceLock};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -40,14 +39,13 @@ use sightline_storage::error::{Error, Result};
 use sightline_storage::ids::GroupId;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
-use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
 use self::driver::{Driver, Input};
 pub use self::join::{JoinOptions, join};
 use self::link::Link;
 use crate::parts::PartsHandle;
-use crate::peer::{Greeting, PeerOptions, Peers};
+use crate::peer::{Greeting, PeerOptions, PeerThread, Peers};
 
 /// How long a stop waits for handovers: transactions get 10 s of it.
 const HANDOVER_MAX: Duration = Duration::from_secs(15);
@@ -90,8 +88,8 @@ pub struct Cluster {
     node: Arc<Node>,
     /// Until the start.
     inputs: Mutex<Option<UnboundedReceiver<Input>>>,
-    /// The replication thread, which ends when the sender is dropped.
-    thread: Mutex<Option<(oneshot::Sender<()>, JoinHandle<()>)>>,
+    /// The replication thread.
+    thread: PeerThread,
 }
 
 /// What the tasks of a node share.
@@ -144,10 +142,8 @@ impl Cluster {
         };
         admit(&greeting)?;
 
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let (replication, (end, ended)) = (runtime.handle().clone(), oneshot::channel::<()>());
-        let run = move || drop(runtime.block_on(ended));
-        let thread = std::thread::Builder::new().name("replication".to_string()).spawn(run)?;
+        let thread = PeerThread::start()?;
+        let replication = thread.runtime.clone();
         let (sender, inputs) = unbounded_channel();
         let deliveries = sender.clone();
         let peers = Peers::start(PeerOptions {
@@ -180,7 +176,8 @@ impl Cluster {
         reports::serve(&node);
         snapshot::serve(&node);
         join::serve(&node);
-        Ok(Arc::new(Cluster { node, inputs: Mutex::new(Some(inputs)), thread: Mutex::new(Some((end, thread))) }))
+        node.link.compute_nodes.serve(&node.engine, &node.replication);
+        Ok(Arc::new(Cluster { node, inputs: Mutex::new(Some(inputs)), thread }))
     }
 
     /// Begins to vote, replicate and lead. Later calls do nothing.
@@ -191,6 +188,7 @@ impl Cluster {
         node.spawn(&node.replication, Driver::new(node.clone()).run(inputs));
         node.spawn(&node.replication, reports::poll_peers(node.clone()));
         node.spawn(&node.replication, reports::watch_disk(node.clone()));
+        node.spawn(&node.replication, node.link.compute_nodes.clone().sweep());
         node.spawn(&node.main, roster::maintain(node.clone()));
     }
 
@@ -223,11 +221,7 @@ impl Cluster {
     #[boxed]
     pub async fn stop(&self) {
         self.halt();
-        let Some((end, thread)) = self.thread.lock().take() else { return };
-        drop(end);
-        if !matches!(tokio::task::spawn_blocking(move || thread.join()).await, Ok(Ok(()))) {
-            tracing::error!("the replication thread had failed");
-        }
+        self.thread.stop().await;
     }
 
     fn halt(&self) {

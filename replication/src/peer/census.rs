@@ -11,6 +11,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use prost::Message;
 use sightline_macros::boxed;
+use sightline_storage::cluster::NodeId;
 use sightline_storage::error::{Result, SqlState};
 use tokio::net::TcpListener;
 use tracing::{debug, info};
@@ -56,6 +57,8 @@ async fn wait_for_callers(tls: &Tls, listener: &TcpListener, others: &[String]) 
         tokio::select! {
             _ = reminder.tick() => info!(?missing, "waiting for all nodes of join before creating a cluster"),
             Some(hello) = hellos.next() => match hello {
+                // It may have outlived its cluster.
+                Ok(hello) if NodeId(hello.node).is_compute() => {}
                 Ok(hello) if hello.node != JOINING.0 => return true,
                 Ok(hello) if hello.service != PROBE => missing.retain(|address| **address != hello.address),
                 Ok(_) => {}

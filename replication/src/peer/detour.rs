@@ -84,11 +84,12 @@ pub(super) async fn maintain_route(local: Arc<Local>, peer: Arc<Peer>) {
     }
 }
 
-/// The directly connected nodes take turns.
+/// The directly connected members take turns. A compute node may leave at any moment.
 fn choose_third_node(local: &Local, target: NodeId, turn: usize) -> Option<NodeId> {
     let peers = local.peers.read();
     let is_usable = |peer: &&Arc<Peer>| {
         peer.id != target
+            && !peer.id.is_compute()
             && peer.last_heard.lock().is_some()
             && peer.problem.lock().is_none()
             && peer.outbound.lock().via.is_none()

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message;
 use sightline_macros::boxed;
+use sightline_storage::cluster::NodeId;
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::AsyncRead;
 use tokio::net::TcpStream;
@@ -277,16 +278,38 @@ async fn connect(address: &str) -> io::Result<TcpStream> {
     Err(failure)
 }
 
+/// Asks the node at this address who it is, as a node without an id.
+///
+/// # Errors
+/// As for [`Peers::call`](super::Peers::call).
+#[boxed]
+pub async fn greet_member(key: &[u8; 32], address: &str, greeting: Greeting) -> Result<Greeting> {
+    Ok(greet_without_id(key, address, greeting).await?.1)
+}
+
+async fn greet_without_id(
+    key: &[u8; 32],
+    address: &str,
+    greeting: Greeting,
+) -> Result<(Box<TlsStream<TcpStream>>, Greeting)> {
+    let greeting = Greeting { cluster: String::new(), node: JOINING, ..greeting };
+    let hello = Hello { purpose: Purpose::Calls.into(), ..greeting.to_hello(JOINING) };
+    let (stream, reply) = exchange_hellos(&Tls::new(key)?, address, &hello).await?;
+    if NodeId(reply.node).is_compute() {
+        return Err(
+            connection_failure(format!("the node at {address} is a compute node")).hint("Join through a member.")
+        );
+    }
+    Ok((stream, greeting.check(&reply)?))
+}
+
 /// Calls the service `join` of the node at this address, as a node without an id.
 ///
 /// # Errors
 /// As for [`Peers::call`](super::Peers::call), but it waits 30 s.
 #[boxed]
 pub async fn call_to_join(key: &[u8; 32], address: &str, greeting: Greeting, request: Bytes) -> Result<Bytes> {
-    let greeting = Greeting { cluster: String::new(), node: JOINING, ..greeting };
-    let hello = Hello { purpose: Purpose::Calls.into(), ..greeting.to_hello(JOINING) };
-    let (mut stream, reply) = exchange_hellos(&Tls::new(key)?, address, &hello).await?;
-    greeting.check(&reply)?;
+    let (mut stream, _) = greet_without_id(key, address, greeting).await?;
     let calling = async {
         let request = Request { id: 1, service: JOIN_SERVICE.to_owned(), body: request };
         write_frame(&mut stream, &request.encode_to_vec()).await?;

@@ -105,7 +105,7 @@ async fn greet(local: Arc<Local>, socket: TcpStream) -> io::Result<Option<Error>
 }
 
 fn check(local: &Local, hello: &Hello) -> Result<Greeting> {
-    if hello.to != JOINING.0 && hello.cluster != local.greeting.cluster {
+    if hello.to != JOINING.0 && hello.cluster != local.greeting.cluster && !NodeId(hello.node).is_compute() {
         *local.foreign_call.lock() = Some((hello.address.clone(), Instant::now()));
     }
     let greeting = local.greeting.check(hello)?;

@@ -17,6 +17,7 @@ mod queue;
 mod stream;
 #[cfg(test)]
 mod tests;
+mod thread;
 mod tls;
 
 use std::collections::HashMap;
@@ -28,6 +29,7 @@ use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
 use sightline_macros::boxed;
 use sightline_storage::cluster::NodeId;
+use sightline_storage::encryption::Key;
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, Semaphore};
@@ -38,9 +40,10 @@ use detour::Route;
 pub use frame::{read_frame, write_frame};
 pub use greeting::Greeting;
 use link::Link;
-pub use link::call_to_join;
+pub use link::{call_to_join, greet_member};
 use message::Purpose;
 pub use stream::PeerStream;
+pub(crate) use thread::PeerThread;
 use tls::Tls;
 
 /// The largest message of a lane.
@@ -96,6 +99,8 @@ pub struct Peers(Arc<Local>);
 /// This node's side of every connection.
 struct Local {
     tls: Tls,
+    /// Of the keys in `tls`, its own first.
+    fingerprints: Mutex<Vec<String>>,
     greeting: Greeting,
     admit: Admit,
     deliver: Deliver,
@@ -149,6 +154,7 @@ impl Peers {
         };
         let local = Arc::new(Local {
             tls: Tls::new(&key)?,
+            fingerprints: Mutex::new(vec![Key::new(key).fingerprint()]),
             greeting,
             admit,
             deliver,
@@ -169,7 +175,14 @@ impl Peers {
     /// # Errors
     /// XX000 if no certificate can be created.
     pub fn set_keys(&self, key: &[u8; 32], others: &[[u8; 32]]) -> Result<()> {
-        Tls::with_others(key, others).map(|tls| self.0.tls.replace(tls))
+        self.0.tls.replace(Tls::with_others(key, others)?);
+        *self.0.fingerprints.lock() = [key].into_iter().chain(others).map(|key| Key::new(*key).fingerprint()).collect();
+        Ok(())
+    }
+
+    /// The fingerprints of the keys that this node accepts, its own first.
+    pub fn list_fingerprints(&self) -> Vec<String> {
+        self.0.fingerprints.lock().clone()
     }
 
     /// Closes the listener and every connection, and drops the handlers.
@@ -191,6 +204,14 @@ impl Peers {
         if let Some(peer) = forgotten {
             peer.closed.cancel();
         }
+    }
+
+    /// [Forgets](Peers::forget) the compute nodes that are silent and not listed.
+    pub(crate) fn forget_compute_nodes(&self, is_listed: impl Fn(NodeId) -> bool) {
+        let unlisted =
+            Vec::from_iter(self.0.peers.read().keys().copied().filter(|id| id.is_compute() && !is_listed(*id)));
+        let is_silent = |id: &NodeId| self.silence(*id).is_none_or(|silence| silence > CALL_TIMEOUT);
+        unlisted.into_iter().filter(is_silent).for_each(|id| self.forget(id));
     }
 
     /// Queues a message, which may still be lost. Returns false if it was dropped: the node is unreachable, the queue is

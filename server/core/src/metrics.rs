@@ -162,7 +162,7 @@ fn page(mut page: Page, phase: Phase, statements: &Statements, database: Option<
             page.sample("sightline_logins_total", &[("outcome", outcome)], count);
         }
     }
-    if let Some((node, status)) = &cluster {
+    if let Some((node, status)) = cluster.as_ref().filter(|(node, _)| !node.is_compute()) {
         cluster::write_metrics(&mut page, status, *node);
     }
     if let Some(database) = clustered {

@@ -91,6 +91,9 @@ pub(super) struct AddressFlags {
     /// Nodes of the cluster that a new node joins
     #[arg(long, value_name = "ADDR[,ADDR]")]
     join: Option<String>,
+    /// Store nothing, and only run parts of large queries for the cluster that --join names
+    #[arg(long)]
+    compute: bool,
 }
 
 pub(super) fn parse_arguments(mut words: Vec<OsString>) -> Result<Arguments, clap::Error> {
@@ -111,6 +114,7 @@ pub(super) fn list_settings(node: &NodeFlags, addresses: AddressFlags) -> Vec<(&
         ("peer_listen", addresses.peer_listen),
         ("peer_advertise", addresses.peer_advertise),
         ("join", addresses.join),
+        ("compute", addresses.compute.then(|| "true".to_owned())),
     ];
     flags.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
 }

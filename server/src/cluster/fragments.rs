@@ -19,7 +19,7 @@ use tokio::runtime::Handle;
 
 /// Earlier releases speak another protocol under the name "fragments". Each refuses the other's, whose query then runs without it.
 const SERVICE: &str = "stages";
-/// Nodes exchange reports twice a second, so one that is silent for this long is lost.
+/// Nodes poll each other twice a second, so one that is silent for this long is lost.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 const SILENCE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// A home reuses a stream for this long. The worker waits twice as long for the next request.
@@ -103,8 +103,12 @@ impl Channel for PeerChannel {
     fn release(self: Box<Self>) {
         let Some(idle) = self.idle.upgrade() else { return };
         let mut idle = idle.lock();
+        // Of all nodes, since compute nodes leave for good.
+        idle.retain(|_, streams| {
+            streams.retain(|(_, since)| since.elapsed() < IDLE_MAX);
+            !streams.is_empty()
+        });
         let streams = idle.entry(self.node).or_default();
-        streams.retain(|(_, since)| since.elapsed() < IDLE_MAX);
         if streams.len() < IDLE_STREAMS_MAX {
             streams.push((self.stream, Instant::now()));
         }

@@ -2,6 +2,7 @@
 
 mod bootstrap;
 pub(crate) mod commands;
+pub(crate) mod compute;
 mod fragments;
 pub(crate) mod services;
 pub(crate) mod startup;

@@ -98,8 +98,21 @@ async fn join_cluster(config: &Config, peer_listen: SocketAddr, options: JoinOpt
     Box::pin(sightline_replication::join(&config.data_dir, options, test_overrides::clock())).await.map(drop)
 }
 
+pub(super) fn refuse<T>(message: &str, hint: &str) -> Result<T> {
+    Err(Error::new(SqlState::new("F0000"), message).hint(hint))
+}
+
+pub(super) fn check_advertised(config: &Config, peer_listen: SocketAddr) -> Result<()> {
+    if peer_listen.ip().is_unspecified() && config.peer_advertise.is_none() {
+        return refuse(
+            &format!("peer_listen is the wildcard address {peer_listen}, but peer_advertise is not set"),
+            "Name the address at which other nodes reach this one with --peer-advertise.",
+        );
+    }
+    Ok(())
+}
+
 fn check_settings(config: &Config, identity: Option<&Identity>) -> Result<()> {
-    let refuse = |message: &str, hint: &str| Err(Error::new(SqlState::new("F0000"), message).hint(hint));
     let directory = config.data_dir.display();
     if config.cluster_bootstrap && config.join.is_empty() {
         return refuse(
@@ -126,12 +139,7 @@ fn check_settings(config: &Config, identity: Option<&Identity>) -> Result<()> {
              Run `sightline cluster init` only to start a new cluster.",
         );
     }
-    if peer_listen.ip().is_unspecified() && config.peer_advertise.is_none() {
-        return refuse(
-            &format!("peer_listen is the wildcard address {peer_listen}, but peer_advertise is not set"),
-            "Name the address at which other nodes reach this one with --peer-advertise.",
-        );
-    }
+    check_advertised(config, peer_listen)?;
     if config.file_root.is_some() && !config.file_root_shared {
         return refuse(
             "file_root cannot be used in a cluster unless file_root_shared is true",

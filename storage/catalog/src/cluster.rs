@@ -2,20 +2,33 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Range;
 
 use sightline_types::error::{Error, Result, SqlState};
 
 /// The feature level from which a node may hold only some groups, and the number of nodes from which it does.
 const SPREAD_LEVEL: u32 = 2;
 const SPREAD_NODES: usize = 5;
+/// The ids of compute nodes, which no catalog lists.
+const COMPUTE_IDS: Range<u64> = 100_000_000..1_000_000_000;
 
-/// A node. Ids start at 1 and are never reused.
+/// A node. The ids of members start at 1 and are never reused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u64);
 
 impl NodeId {
     /// The node that `cluster init` creates, and a node without peers.
     pub const FIRST: NodeId = NodeId(1);
+
+    /// The id of a compute node, from a hash of its address.
+    pub fn for_compute_node(hash: u64) -> NodeId {
+        NodeId(COMPUTE_IDS.start + hash % (COMPUTE_IDS.end - COMPUTE_IDS.start))
+    }
+
+    /// Whether it is a compute node rather than a member.
+    pub fn is_compute(self) -> bool {
+        COMPUTE_IDS.contains(&self.0)
+    }
 
     /// The refusal that a removed node gets.
     pub fn removed_error(self) -> Error {

@@ -23,6 +23,7 @@ use object_store::{
     ObjectStore, PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
 };
 use parking_lot::Mutex;
+use sightline_cipher::values::ValueCipher;
 use tokio::sync::{Mutex as Turn, OwnedMutexGuard};
 
 use crate::disk::spare_bytes;
@@ -59,6 +60,7 @@ pub struct CacheCounts {
 pub struct Cache {
     folder: PathBuf,
     limit: u64,
+    cipher: Option<ValueCipher>,
     held: Mutex<Held>,
     /// Who fetches a block; what went wrong is for those who wait for it as well.
     turns: Mutex<HashMap<Key, Weak<Turn<Failed>>>>,
@@ -112,6 +114,7 @@ impl Cache {
         let cache = Cache {
             folder,
             limit,
+            cipher: None,
             held: Mutex::new(held),
             turns: Mutex::default(),
             hits: AtomicU64::new(0),
@@ -120,6 +123,12 @@ impl Cache {
         let surplus = cache.held.lock().surplus(limit);
         surplus.iter().for_each(|key| cache.delete(key));
         Ok(cache)
+    }
+
+    /// Encrypts the blocks of a cache that is still empty.
+    #[must_use]
+    pub fn with_cipher(self, cipher: ValueCipher) -> Cache {
+        Cache { cipher: Some(cipher), ..self }
     }
 
     /// The counts.
@@ -141,12 +150,16 @@ impl Cache {
         if !self.held.lock().touch(key) {
             return None;
         }
-        let found = read_file(&self.path(key));
+        let path = self.path(key);
+        let found = read_file(&path).and_then(|(bytes, size)| match &self.cipher {
+            Some(cipher) => Some((cipher.decrypt(path.as_os_str().as_encoded_bytes(), &bytes)?.into(), size)),
+            None => Some((bytes, size)),
+        });
         if found.is_none() {
             let mut held = self.held.lock();
             if held.blocks.contains_key(key) {
                 tracing::warn!(
-                    target: crate::LOG_TARGET, file = %self.path(key).display(),
+                    target: crate::LOG_TARGET, file = %path.display(),
                     "discarded a damaged block of the cache"
                 );
             }
@@ -158,6 +171,9 @@ impl Cache {
 
     /// Keeps a block, if it fits.
     fn write(&self, key: &Key, (bytes, size): &Found) {
+        let path = self.path(key);
+        let encrypted = self.cipher.as_ref().map(|cipher| cipher.encrypt(path.as_os_str().as_encoded_bytes(), bytes));
+        let bytes = encrypted.as_deref().unwrap_or(bytes);
         let length = (HEAD_BYTES + bytes.len()) as u64;
         let room = spare_bytes(&self.folder).is_some_and(|spare| spare > length);
         if !room || length > self.limit {
@@ -171,7 +187,7 @@ impl Cache {
                 return;
             }
         }
-        match write_file(&self.path(key), bytes, *size) {
+        match write_file(&path, bytes, *size) {
             Ok(()) => self.held.lock().written(key),
             Err(e) => {
                 tracing::warn!(

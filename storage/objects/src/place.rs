@@ -137,13 +137,22 @@ pub async fn settle_member(
     }
     let mut bucket = None;
     if let Some((url, options)) = parts {
-        let found = locate_marker(Some(cluster), url, options).await?;
-        claim(&found, cluster, true).await?;
-        bucket = Some(found);
+        bucket = Some(open_cluster_bucket(url, options, cluster).await?);
     }
     if known.is_none() {
         Remembered { id: cluster.to_string(), place }.write(directory)?;
     }
+    Ok(bucket)
+}
+
+/// Connects to the parts of a cluster, and writes nothing.
+///
+/// # Errors
+/// 55000 if the bucket is not the cluster's; those of the bucket.
+#[boxed]
+pub async fn open_cluster_bucket(url: &S3Url, options: &S3Options, cluster: &str) -> Result<Bucket> {
+    let bucket = locate_marker(Some(cluster), url, options).await?;
+    claim(&bucket, cluster, true).await?;
     Ok(bucket)
 }
 

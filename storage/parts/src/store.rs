@@ -81,12 +81,19 @@ impl PartStore {
                 Err(e) if e.kind() != std::io::ErrorKind::NotFound => return Err(e.into()),
                 Ok(()) | Err(_) => {}
             }
-            let objects = bucket.objects.clone();
-            return Ok(PartStore { bucket: Some(Arc::new(bucket)), ..PartStore::new(objects) });
+            return Ok(PartStore::in_bucket(bucket, None));
         }
-        let cache = Arc::new(Cache::open(folder, cache_bytes)?);
-        let objects = Arc::new(Cached { inner: bucket.objects.clone(), cache: cache.clone() });
-        Ok(PartStore { bucket: Some(Arc::new(bucket)), cache: Some(cache), ..PartStore::new(objects) })
+        Ok(PartStore::in_bucket(bucket, Some(Cache::open(folder, cache_bytes)?)))
+    }
+
+    /// A store in a bucket, which is read through the cache if there is one.
+    pub fn in_bucket(bucket: Bucket, cache: Option<Cache>) -> PartStore {
+        let (inner, cache) = (bucket.objects.clone(), cache.map(Arc::new));
+        let objects = match cache.clone() {
+            Some(cache) => Arc::new(Cached { inner, cache }),
+            None => inner,
+        };
+        PartStore { bucket: Some(Arc::new(bucket)), cache, ..PartStore::new(objects) }
     }
 
     /// A store in the directory `root`, which is made if it is missing.

@@ -17,13 +17,13 @@ use crate::format::record::RecordMessage;
 use crate::format::sequence::{SequenceMessage, SequenceStateMessage};
 use crate::format::state::{HeaderMessage, TableMessage as TableStateMessage};
 use crate::format::user_type::TypeMessage;
-use crate::ids::{META_GROUP, TenantId};
+use crate::ids::{GroupId, Index, META_GROUP, TenantId};
 use crate::jobs::{Job, Run, RunStatus};
 use crate::kv::Family;
 use crate::kv::key::{self, Kind};
 use crate::records::{RecordChange, RecordKind};
 use crate::snapshot::TenantSnapshot;
-use crate::store::tenant::load_meta_pairs;
+use crate::store::tenant::{TenantLoader, load_meta_pairs};
 
 #[derive(Default)]
 struct Image(Vec<PairMessage>);
@@ -91,6 +91,22 @@ pub(super) fn encode_tenant(tenant: &TenantSnapshot, now_us: i64) -> Bytes {
         image.put(Family::State, &key::record(g, t, name), &RecordMessage::from(&change));
     }
     image.encode()
+}
+
+/// Encodes a tenant's definitions alone.
+pub(crate) fn encode_catalog(tenant: &TenantSnapshot) -> Bytes {
+    let mut image = Image::default();
+    add_catalog(&mut image, tenant);
+    image.encode()
+}
+
+/// Decodes the result of [`encode_catalog`] as a tenant whose tables are empty.
+pub(crate) fn decode_catalog(bytes: &[u8], group: GroupId, tenant: TenantId) -> Result<TenantSnapshot> {
+    let mut loader = TenantLoader::new(group, tenant);
+    for pair in decode::<ImageMessage>(bytes, "the catalog of a tenant")?.pairs {
+        loader.add(pair)?;
+    }
+    loader.finish(Index(0))
 }
 
 fn add_catalog(image: &mut Image, tenant: &TenantSnapshot) {

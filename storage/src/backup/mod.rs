@@ -9,7 +9,7 @@
 
 pub(crate) mod archive;
 mod export;
-mod image;
+pub(crate) mod image;
 mod install;
 mod replay;
 pub(crate) mod reservation;

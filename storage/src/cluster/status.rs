@@ -12,8 +12,10 @@ use crate::ids::{GroupId, Index};
 pub struct ClusterStatus {
     /// Why this node cannot serve clients; none if it can.
     pub unready: Option<String>,
-    /// Those that are not removed, this one included.
+    /// The members that are not removed, this one included.
     pub nodes: Vec<NodeStatus>,
+    /// The compute nodes that have announced themselves to this member. Their definitions are in no catalog.
+    pub compute_nodes: Vec<NodeStatus>,
     /// In the order of their ids.
     pub groups: Vec<GroupStatus>,
     /// Counted by this node since its start. Elections are changes of leader that were no handover.

@@ -58,6 +58,11 @@ impl Encryption {
         }))
     }
 
+    /// For a node that writes only temporary files. Its keys are stored nowhere.
+    pub(crate) fn generate(directory: &Path) -> Result<Arc<Encryption>> {
+        Encryption::new(directory, &Key::generate()?, vec![Key::generate()?])
+    }
+
     /// Whether this is the master key that the next start needs.
     pub fn is_wrapped_by(&self, master: &Key) -> bool {
         *self.master.lock() == master.fingerprint()

@@ -63,6 +63,8 @@ declare_settings! {
     /// Peer addresses of the cluster that a new node joins.
     join: Vec<String> = |s| parse_list(s, peer_address),
         "It takes hosts and ports such as db1:5434, with commas between them.";
+    /// Whether the node only runs stages of queries.
+    compute: bool = boolean, BOOLEAN;
     /// Whether the nodes of `join` form a cluster by themselves.
     cluster_bootstrap: bool = boolean, BOOLEAN;
     cluster_tick: Duration = |s| duration(s).filter(|d| (10..=1000).contains(&d.as_millis())),

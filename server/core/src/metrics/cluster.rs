@@ -24,9 +24,11 @@ pub(super) fn write_metrics(page: &mut Page, status: &ClusterStatus, node: NodeI
     let own = status.nodes.iter().find(|known| known.def.id == node).cloned().unwrap_or_default();
     let count_led_by = |leader| status.groups.iter().filter(|group| group.leader == leader).count() as u64;
     let reachable = status.nodes.iter().filter(|known| known.reachable).count() as u64;
+    let usable = status.compute_nodes.iter().filter(|known| known.reachable && known.problem.is_none());
     let gauges = [
         ("nodes", "Nodes of the cluster.", status.nodes.len() as u64),
         ("nodes_reachable", "Nodes that this node reaches, including itself.", reachable),
+        ("compute_nodes", "Compute nodes that this node can give work to.", usable.count() as u64),
         ("groups_led", "Groups that this node leads.", count_led_by(Some(node))),
         ("groups_without_leader", "Groups for which this node knows no leader.", count_led_by(None)),
         (

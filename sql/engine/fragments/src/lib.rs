@@ -40,7 +40,7 @@ pub use self::worker::serve_request;
 type Plan = Arc<dyn ExecutionPlan>;
 type Batches = BoxStream<'static, datafusion::common::Result<RecordBatch>>;
 
-/// Divides a query among the nodes that hold its tenant.
+/// Divides a query among compute nodes and the nodes that hold its tenant.
 pub const DISTRIBUTOR: Distributor = Distributor(home::distribute_query);
 
 /// Adds this feature to the registry.

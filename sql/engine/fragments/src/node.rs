@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use sightline_context::database::Database;
-use sightline_storage::cluster::{NodeId, NodeState, NodeStatus, ReplicaStatus};
+use sightline_storage::cluster::{NodeId, NodeState, NodeStatus};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
 use tokio::sync::Semaphore;
 
+use crate::hash_value;
 use crate::runtime::execution::Execution;
 use crate::transport::{Channel, Transport};
 
@@ -92,27 +93,32 @@ impl Fragments {
         self.transport.get().ok_or_else(missing)?.connect(node).await
     }
 
-    /// The other nodes that hold the tenant and are fit to work, in the order of their ids. With `is_forced`, also those
-    /// that would be slow.
+    /// The other nodes that can work for the tenant, those first that a small query is to use: compute nodes, in an order that
+    /// is stable for the tenant, and then its replicas. With `is_forced`, also those that would be slow.
     pub(crate) fn list_workers(&self, database: &Database, tenant: TenantId, is_forced: bool) -> Result<Vec<NodeId>> {
         let (status, group) = (database.cluster_status(), database.engine.group(tenant)?);
         let replicas = status.groups.iter().filter(|each| each.group == group).flat_map(|each| &each.replicas);
         let paused = self.paused.lock();
-        let is_fit = |replica: &ReplicaStatus, node: &NodeStatus| {
-            let is_paused = paused.get(&replica.node).is_some_and(|since| since.elapsed() < PAUSE);
+        let is_fit = |node: &NodeStatus, lag: u64| {
+            let is_paused = paused.get(&node.def.id).is_some_and(|since| since.elapsed() < PAUSE);
             node.reachable
                 && node.problem.is_none()
                 && node.def.state == NodeState::Active
                 && node.def.version == database.options.version
-                && (is_forced || (replica.lag <= LAG_MAX && node.missing_parts == 0 && !is_paused))
+                && (is_forced || (lag <= LAG_MAX && node.missing_parts == 0 && !is_paused))
         };
+        let mut workers = Vec::from_iter(status.compute_nodes.iter().filter(|n| is_fit(n, 0)).map(|n| n.def.id));
+        workers.sort_by_key(|node| hash_value((tenant.0, node.0)));
         let fit =
-            replicas.filter(|replica| status.nodes.iter().any(|n| n.def.id == replica.node && is_fit(replica, n)));
-        Ok(fit.map(|replica| replica.node).filter(|node| *node != database.engine.node()).collect())
+            replicas.filter(|replica| status.nodes.iter().any(|n| n.def.id == replica.node && is_fit(n, replica.lag)));
+        workers.extend(fit.map(|replica| replica.node).filter(|node| *node != database.engine.node()));
+        Ok(workers)
     }
 
     pub(crate) fn pause_node(&self, node: NodeId) {
-        self.paused.lock().insert(node, Instant::now());
+        let mut paused = self.paused.lock();
+        paused.retain(|_, since| since.elapsed() < PAUSE);
+        paused.insert(node, Instant::now());
     }
 }
 

@@ -20,15 +20,15 @@ use sightline_context::settings::Settings;
 use sightline_plan::distribute::{Source, optimize_plan};
 use sightline_plan::refine::prepare;
 use sightline_plan::{PlanCache, PlannerRuntime, plan_query};
-use sightline_storage::cluster::Tenure;
+use sightline_storage::cluster::{NodeId, Tenure};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_syntax::parser::{self, Body};
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::{META_GROUP, RoleId, TenantId};
+use sightline_types::ids::{META_GROUP, RoleId, TableId, TenantId};
 use sightline_types::sql_type::SqlType;
 use tokio_util::sync::CancellationToken;
 
-use crate::protocol::{Setting, Statement, decode_values, encode_values, invalid_message};
+use crate::protocol::{Open, Setting, Statement, decode_values, encode_values, invalid_message};
 
 /// Planning a longer text moves the thread's other tasks away first.
 const LONG_TEXT_BYTES: usize = 512;
@@ -123,25 +123,36 @@ async fn plan_text(
     Ok((!needs_session()).then_some(plan))
 }
 
-/// Waits until this node has applied all that the statement sees.
-pub(crate) async fn catch_up(database: &Database, statement: &Statement) -> Result<()> {
-    let (engine, tenant) = (&database.engine, TenantId(statement.tenant));
+/// Waits until this node has all that the query sees, and returns its tenant.
+pub(crate) async fn catch_up(database: &Database, open: &Open) -> Result<Arc<TenantSnapshot>> {
+    let (engine, statement) = (&database.engine, &open.statement);
+    let tenant = TenantId(statement.tenant);
     if engine.meta().version < statement.meta_version {
         engine.barrier(&[META_GROUP]).await?;
+    }
+    if let Some(copies) = engine.copies() {
+        let home = NodeId(*open.nodes.last().ok_or_else(invalid_message)?);
+        let parts =
+            open.scans.iter().flat_map(|scan| scan.parts.iter().map(|part| (TableId(scan.table), part.path.clone())));
+        let parts = parts.collect();
+        return copies.fetch_tenant(home, tenant, statement.catalog_version, parts).await;
     }
     if !engine.snapshot(tenant).is_ok_and(|snapshot| snapshot.index.0 >= statement.log_index) {
         engine.barrier(&[engine.group(tenant)?]).await?;
     }
-    Ok(())
+    engine.snapshot(tenant)
 }
 
-/// The context of another node's statement. Its privileges come from this node's catalog, not from the request.
+/// The context of another node's statement. Its privileges come from the catalog, not from the request.
 ///
 /// # Errors
 /// 55000 if the tenant's catalog has changed since; 42704, 3D000.
-pub(crate) fn open_context(database: &Arc<Database>, statement: &Statement) -> Result<Arc<QueryContext>> {
-    let (tenant, pid) = (TenantId(statement.tenant), statement.pid);
-    let (meta, snapshot) = (database.engine.meta(), database.engine.snapshot(tenant)?);
+pub(crate) fn open_context(
+    database: &Arc<Database>,
+    snapshot: Arc<TenantSnapshot>,
+    statement: &Statement,
+) -> Result<Arc<QueryContext>> {
+    let (tenant, pid, meta) = (snapshot.tenant, statement.pid, database.engine.meta());
     if snapshot.catalog.version != statement.catalog_version {
         return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "the catalog has changed"));
     }

@@ -125,9 +125,8 @@ async fn start_execution(
     if open.version != describe_version(database) {
         return Err(decline("it runs another version"));
     }
-    let caught_up = tokio::time::timeout(CATCH_UP_TIMEOUT, catch_up(database, &open.statement)).await;
-    caught_up.map_err(|_| decline("it lags behind"))??;
-    let ctx = open_context(database, &open.statement)?;
+    let caught_up = tokio::time::timeout(CATCH_UP_TIMEOUT, catch_up(database, open)).await;
+    let ctx = open_context(database, caught_up.map_err(|_| decline("it lags behind"))??, &open.statement)?;
     ctx.limits.meter().renew_lease().await?;
     // The frame, the decoded request, and its hot rows.
     let reservation = MemoryConsumer::new("distributed request").register(&ctx.memory.pool());

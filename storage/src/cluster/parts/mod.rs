@@ -41,7 +41,7 @@ pub struct ClusterParts {
     log: LocalLog,
     published: Arc<Published>,
     node: NodeId,
-    grace: Duration,
+    pub(crate) grace: Duration,
 }
 
 impl ClusterParts {

@@ -24,6 +24,12 @@ pub(super) async fn run(session: &mut Session, statement: ClusterStatement) -> R
             .hint("Stop it, run \"sightline cluster init\" on its data directory, and start it with --peer-listen."));
     }
     let change = match statement {
+        ClusterStatement::Drain(node) | ClusterStatement::Resume(node) | ClusterStatement::Remove(node)
+            if ctx.database.cluster_status().compute_nodes.iter().any(|known| known.def.id == NodeId(node)) =>
+        {
+            return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("node {node} is a compute node"))
+                .hint("Stop its process. It finishes its work, and leaves the cluster by itself."));
+        }
         ClusterStatement::Drain(node) => ClusterChange::SetState(NodeId(node), NodeState::Draining),
         ClusterStatement::Resume(node) => ClusterChange::SetState(NodeId(node), NodeState::Active),
         ClusterStatement::Remove(node) => {

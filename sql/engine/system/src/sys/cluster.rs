@@ -17,7 +17,7 @@ use super::integrity::describe_damage;
 pub(super) const NODES_SHAPE: &str = "15030\tsys\tnodes\tv
     node_id:int8              The number that ALTER CLUSTER takes.
     address:text              Where peers connect to it; NULL on a server without peers.
-    state:text                `active`, `draining` or `removing`.
+    state:text                `active`, `draining` or `removing`; `compute` for a compute node.
     is_self:bool              Whether it is the node that runs this query.
     reachable:bool            Whether this node is in contact with it.
     version:text              The version of its binary.
@@ -62,7 +62,7 @@ pub(super) fn build_nodes(ctx: &QueryContext, relation: &'static Relation) -> Re
     );
     let (status, engine) = (read_status(ctx), &ctx.database.engine);
     let now_us = engine.clock().now_us();
-    for node in &status.nodes {
+    for node in status.nodes.iter().chain(&status.compute_nodes) {
         // The catalog is newer than the status, and already shows the session's own ALTER CLUSTER.
         let def = ctx.meta.cluster.nodes.get(&node.def.id).unwrap_or(&node.def);
         if def.state == NodeState::Removed {
@@ -74,7 +74,7 @@ pub(super) fn build_nodes(ctx: &QueryContext, relation: &'static Relation) -> Re
         rows.push([
             to_value(def.id.0),
             Some(&def.address).filter(|address| !address.is_empty()).into(),
-            def.state.name().into(),
+            if def.id.is_compute() { "compute" } else { def.state.name() }.into(),
             (def.id == engine.node()).into(),
             node.reachable.into(),
             (&def.version).into(),
