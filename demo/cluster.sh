@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Starts three nodes, runs a load and an alert, kills the leader, and compares the rows with the client's ledger.
-# `./dev demo cluster` builds the binary and calls this; it needs psql.
+# Starts three nodes, runs a load and an alert, kills the leader, adds a compute node, and compares the rows with the client's
+# ledger.
+# `./dev demo cluster` builds the binary and calls this; it needs psql and Python.
 set -euo pipefail
 
 sightline=${SIGHTLINE_BINARY:?run ./dev demo cluster}
@@ -53,13 +54,26 @@ stop_all() {
     wait 2>/dev/null
 }
 
-show_nodes() { sql -c 'SELECT node_id, address, reachable, groups_led, voter_groups, lag FROM sys.nodes ORDER BY 1'; }
+show_nodes() { sql -c 'SELECT node_id, address, state, reachable, groups_led, voter_groups, lag FROM sys.nodes ORDER BY 1'; }
 
 find_leader() { query "SELECT leader FROM sys.groups JOIN sys.tenants ON replication_group = group_id WHERE name = 'demo'"; }
 
+# Compute nodes need the parts in a bucket. This one exists only in memory.
+start_bucket() {
+    python3 -B "$(dirname "$0")/../tests/scenarios/bucket.py" >"$work/bucket" 2>>"$work/bucket.log" &
+    pids[0]=$!
+    until [[ -s $work/bucket ]]; do
+        kill -0 "${pids[0]}" 2>/dev/null || die 'the bucket did not start'
+        sleep 0.05
+    done
+    export SIGHTLINE_PARTS_URL=s3://parts SIGHTLINE_S3_ALLOW_HTTP=true SIGHTLINE_S3_ACCESS_KEY=demo SIGHTLINE_S3_SECRET_KEY=demo
+    SIGHTLINE_S3_ENDPOINT=$(<"$work/bucket")
+    export SIGHTLINE_S3_ENDPOINT
+}
+
 form_cluster() {
     local database=sightline
-    say "three nodes, in $work"
+    say "three nodes and a bucket, in $work"
     (umask 077 && head -c 32 /dev/urandom | base64 >"$SIGHTLINE_SECRET_KEY_FILE")
     "$sightline" cluster init --data-dir "$work/node-1" &>>"$work/node-1.log" || die 'cluster init failed'
     start_node 1
@@ -140,16 +154,48 @@ check_alert() {
     [[ $(query 'SELECT count(*) FROM sys.notifications') == 1 ]] || die 'the alert did not notify exactly once'
 }
 
-compare_ledger() {
-    local lost unexpected damaged
-    say "node $victim returns, and the load stops"
+restart_victim() {
+    say "node $victim returns"
     start_node "$victim"
     wait_for_batches 10
+    wait_for 'the node to catch up' 'SELECT bool_and(reachable AND problem IS NULL AND lag < 100) FROM sys.nodes'
+}
+
+# show_stages NODES QUERY
+show_stages() {
+    local plan deadline=$((SECONDS + 60))
+    until plan=$(query "EXPLAIN ANALYZE $2" 2>>"$work/psql.log") && grep -q "DistributedQueryExec: nodes=$1, stages=[0-9]*\(,\|$\)" <<<"$plan"; do
+        ((SECONDS < deadline)) || die "the query does not run on $1 nodes"
+        sleep 0.2
+    done
+    grep -o 'StageExec: .*\]' <<<"$plan" | sed 's/StageExec: //; s/, tasks=\[/\n    /; s/; /\n    /g; s/\].*$//'
+}
+
+add_compute_node() {
+    local expected sessions='SELECT pages, count(*) AS visitors
+FROM (SELECT visitor, count(DISTINCT page) AS pages FROM visits GROUP BY visitor) v GROUP BY pages ORDER BY pages'
+    say 'a large table, and a compute node that joins while the load continues'
+    sql -e -c "CREATE TABLE visits AS SELECT n / 3 AS visitor, '/page/' || n * n % 7 AS page FROM generate_series(1::bigint, 4000000) n"
+    expected=$(sql -At -c 'SET distributed_queries = off' -c "$sessions")
+    start_node 4 --compute --join 127.0.10.1:17433
+    wait_for 'the compute node' "SELECT count(*) = 1 FROM sys.nodes WHERE state = 'compute' AND problem IS NULL"
+    show_nodes
+    say 'a query runs in stages on all four nodes'
+    sql -e -c "$sessions"
+    show_stages 4 "$sessions"
+    [[ $(query "$sessions") == "$expected" ]] || die 'four nodes give another result than one'
+    say 'kill -9 of the compute node'
+    kill -KILL "${pids[4]}"
+    wait "${pids[4]}" 2>/dev/null || true
+    [[ $(query "$sessions") == "$expected" ]] || die 'the query gives another result without the compute node'
+    echo 'The query gives the same result as on one node, with the compute node and without it.'
+}
+
+compare_ledger() {
+    local lost unexpected damaged
+    say 'the load stops; the ledger and the cluster'
     touch "$work/stop"
     wait "$loader"
-    wait_for 'the node to catch up' 'SELECT bool_and(reachable AND lag = 0) FROM sys.nodes'
-    show_nodes
-    say 'the ledger and the cluster'
     query 'SELECT DISTINCT batch FROM requests' | sort >"$work/stored"
     lost=$(sort "$work/ledger" | comm -23 - "$work/stored" | wc -l)
     unexpected=$(sort "$work/ledger" "$work/unconfirmed" | comm -13 - "$work/stored" | wc -l)
@@ -166,9 +212,12 @@ rm -rf "${work:?}"
 mkdir -p "$work"
 touch "$work/ledger" "$work/unconfirmed"
 trap stop_all EXIT
+start_bucket
 form_cluster
 create_objects
 kill_leader
 check_alert
+restart_victim
+add_compute_node
 compare_ledger
-printf '\nThe demo took %s s. The nodes are stopped now; their data and logs are in %s.\n' "$SECONDS" "$work"
+printf '\nThe demo took %s s. The nodes are stopped now; their logs are in %s.\n' "$SECONDS" "$work"

@@ -1,4 +1,7 @@
-"""An S3 server in memory, on the loopback interface, with one bucket whose contents a test can see and change."""
+"""An S3 server in memory, on the loopback interface, with one bucket whose contents a test can see and change.
+
+As a command, it prints its URL and serves until it is killed.
+"""
 
 import http.server
 import re
@@ -109,3 +112,8 @@ class Bucket:
     def close(self):
         self.server.shutdown()
         self.server.server_close()
+
+
+if __name__ == "__main__":
+    print(Bucket().settings["s3_endpoint"], flush=True)
+    threading.Event().wait()

@@ -176,6 +176,8 @@ class Loopback:
 class Node(Server):
     """Has `connect` and `http` like a Server. Changes of `settings` and `environment` apply at its next start."""
 
+    FLAGS = ()
+
     def __init__(self, cluster, number, environment=None, **settings):
         self.cluster, self.number, self.process, self.paused = cluster, number, None, False
         self.host, (self.port, self.http_port, self.peer_port), self.prefix = cluster.network.add_host(number)
@@ -237,12 +239,13 @@ class Node(Server):
         if "flight_listen" in self.settings:
             addresses += ["--flight-listen", f"{self.host}:0"]
         join = ["--join", ",".join(self.seeds)] if self.seeds else []
-        self.process, self.paused = self._spawn("serve", *addresses, "--peer-listen", self.peer, *join), False
+        self.process = self._spawn("serve", *self.FLAGS, *addresses, "--peer-listen", self.peer, *join)
+        self.paused = False
 
     def wait_started(self):
         """Waits for the ready line, which needs no majority. Returns false if the process ends instead."""
         deadline = time.monotonic() + 90
-        while " ready: postgres://" not in self.output():
+        while not re.search(" ready: (postgres://|compute node)", self.output()):
             if not self.running:
                 return False
             assert time.monotonic() < deadline, f"{self} did not start:\n{self.output()}"
@@ -296,6 +299,14 @@ class Node(Server):
         return sum(map(float, values))
 
 
+class ComputeNode(Node):
+    FLAGS = ("--compute",)
+
+    @property
+    def id(self):
+        return int(re.search(r" ready: compute node (\d+)", self.log.read_text(errors="replace"))[1])
+
+
 class Cluster:
     """`size` nodes that share a key, with all voters in place. Other keyword arguments are settings of every node.
 
@@ -313,8 +324,8 @@ class Cluster:
         quiet = {"metrics_interval": "0", "usage_interval": "0"}
         self.settings = {**quiet, "tls": "off", "secret_key_file": self.key, **tick, **settings}
         self.environment, self.network = environment or {}, network or Loopback()
-        # The members, and every node that was ever created.
-        self.nodes, self.created = [], []
+        # The members, the compute nodes, and every node that was ever created.
+        self.nodes, self.compute_nodes, self.created = [], [], []
         _open_clusters.append(self)
         try:
             if size:
@@ -324,9 +335,9 @@ class Cluster:
             self.__exit__(*sys.exc_info())
             raise
 
-    def new_node(self, environment=None, **settings):
+    def new_node(self, environment=None, kind=Node, **settings):
         """A node that is not started and not yet in `nodes`. It joins through the present members."""
-        node = Node(self, len(self.created) + 1, environment, **settings)
+        node = kind(self, len(self.created) + 1, environment, **settings)
         node.seeds = [member.peer for member in self.live()]
         self.created.append(node)
         return node
@@ -342,6 +353,13 @@ class Cluster:
         node = self.new_node(environment, **settings)
         node.start()
         self.nodes.append(node)
+        return node
+
+    def add_compute_node(self, **settings):
+        node = self.new_node(kind=ComputeNode, **settings)
+        node.start()
+        self.compute_nodes.append(node)
+        node.wait_ready()
         return node
 
     def grow(self, size):

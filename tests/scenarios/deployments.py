@@ -74,24 +74,25 @@ def list_compose_containers():
 
 
 def list_chart_containers(**values):
-    secret = {"cluster-key": COMPOSE_VARIABLES["CLUSTER_KEY"], "password": PASSWORD + "\n"}
+    """The members, and then one compute node if there are any."""
     objects = render_chart(existingSecret="own", **values)
     spec = objects["StatefulSet/db-sightline"]["spec"]
+    pods = [f"db-sightline-{number}" for number in range(spec["replicas"])]
+    containers = [read_pod(objects, spec, f"{pod}.{spec['serviceName']}.data.svc.cluster.local", pod) for pod in pods]
+    if compute := objects.get("Deployment/db-sightline-compute"):
+        containers.append(read_pod(objects, compute["spec"], "compute-pod", "compute-pod"))
+    return containers
+
+
+def read_pod(objects, spec, host, name):
+    secret = {"cluster-key": COMPOSE_VARIABLES["CLUSTER_KEY"], "password": PASSWORD + "\n"}
     (container,) = spec["template"]["spec"]["containers"]
     mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
     contents = {"secret": secret, "config": objects["ConfigMap/db-sightline"]["data"]}
-    files = {f"{mounts[volume]}/{name}": text for volume in contents for name, text in contents[volume].items()}
+    files = {f"{mounts[volume]}/{file}": text for volume in contents for file, text in contents[volume].items()}
     variables = {each["name"]: each["value"] for each in container["env"] if "value" in each}
-    return [
-        Container(
-            f"{pod}.{spec['serviceName']}.data.svc.cluster.local",
-            container["args"],
-            {name: value.replace("$(POD_NAME)", pod) for name, value in variables.items()},
-            files,
-            mounts[spec["volumeClaimTemplates"][0]["metadata"]["name"]],
-        )
-        for pod in (f"db-sightline-{number}" for number in range(spec["replicas"]))
-    ]
+    variables = {key: value.replace("$(POD_NAME)", name).replace("$(POD_IP)", host) for key, value in variables.items()}
+    return Container(host, container["args"], variables, files, mounts["data"])
 
 
 class ContainerNode(Node):

@@ -2,6 +2,7 @@
 
     unshare --net --mount python nemesis.py SECONDS [bucket] [spread] [disks]
 
+With `bucket` the cluster also has two compute nodes, which have faults of their own.
 With `disks` each node has a file system in memory, which gets full.
 With `spread` the cluster has five nodes, and replaces a lost one so soon that groups move during the faults.
 SIGHTLINE_TEST_SEED repeats the order of the faults, but not their timing. SIGHTLINE_TEST_FAULTS selects some by name.
@@ -12,9 +13,10 @@ import random
 import sys
 import time
 from contextlib import closing
+from functools import partial
 
 from bucket import Bucket
-from cluster import Cluster
+from cluster import Cluster, wait_until
 from disks import ClusterOnDisks, fill_disk, free_disk
 from namespaces import CLIENTS, Namespaces
 from workload import Workload
@@ -38,8 +40,10 @@ FAULTS = [
     "add_and_remove",
     "wipe",
 ]
+COMPUTE_FAULTS = ["kill_compute_node", "replace_compute_node", "pause_compute_node", "cut_compute_node"]
 # Flushes, transfers, compactions and deletions of parts should meet the faults too.
 SETTINGS = {"flush_bytes": "64KiB", "part_grace_period": "5s"}
+SERVED = "sightline_fragments_served_total"
 
 
 def choose_seed():
@@ -63,8 +67,13 @@ class Nemesis:
         getattr(self, fault)(leader, others)
         self.cluster.wait_settled()
         self.workload.wait_progress()
+        for node in self.cluster.compute_nodes:
+            wait_until(partial(self._has_work, node, node.metric(SERVED)), f"work for {node}")
         print(f": {time.monotonic() - started:.1f} s", flush=True)
         self._linger()
+
+    def _has_work(self, node, served):
+        return node.metric(SERVED) > served
 
     def _linger(self):
         time.sleep(self.random.uniform(0, self.hold))
@@ -187,9 +196,33 @@ class Nemesis:
         self.cluster.add()
         self.cluster.remove(leader, node_id)
 
+    def kill_compute_node(self, *_):
+        self._crash([self.random.choice(self.cluster.compute_nodes)])
+
+    def replace_compute_node(self, *_):
+        self.cluster.add_compute_node()
+        old = self.cluster.compute_nodes.pop(0)
+        self.random.choice([old.kill, old.terminate])()
+
+    def pause_compute_node(self, *_):
+        node = self.random.choice(self.cluster.compute_nodes)
+        node.pause()
+        time.sleep(self.random.uniform(1, 8))
+        node.resume()
+
+    def cut_compute_node(self, leader, others):
+        """From some of the other nodes, of either kind."""
+        node, *rest = self.random.sample(self.cluster.compute_nodes, len(self.cluster.compute_nodes))
+        rest += [leader, *others]
+        for other in self.random.sample(rest, self.random.randint(1, len(rest))):
+            self.network.cut(node.host, other.host)
+        time.sleep(self.random.uniform(1, 12))
+        self.network.heal()
+
 
 def main(seconds, with_bucket, spread, with_disks):
     every_fault = FAULTS + ["lose_until_replaced"] * spread + ["fill_disk", "exhaust_disk"] * 3 * with_disks
+    every_fault += COMPUTE_FAULTS * with_bucket
     seed, faults = choose_seed(), os.environ.get("SIGHTLINE_TEST_FAULTS", "").split() or every_fault
     print(f"SIGHTLINE_TEST_SEED={seed}", flush=True)
     network = Namespaces()
@@ -197,6 +230,8 @@ def main(seconds, with_bucket, spread, with_disks):
     settings |= {"size": 5, "cluster_replace_after": "2s"} if spread else {}
     kind = ClusterOnDisks if with_disks else Cluster
     with closing(network), kind(network=network, optimised=True, trust_remote="true", **settings) as cluster:
+        for _ in range(2 * with_bucket):
+            cluster.add_compute_node()
         with Workload(cluster, seed) as workload:
             nemesis, order, deadline = Nemesis(cluster, workload, seed, hold=5), [], time.monotonic() + seconds
             shuffler = random.Random(seed)

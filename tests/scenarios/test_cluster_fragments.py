@@ -73,17 +73,17 @@ LARGE = "SELECT n || repeat('x', 1000) FROM wide, generate_series(1, 10)"
 
 
 class FragmentRules:
-    """What holds for both kinds of storage."""
+    """What holds for both kinds of storage, and both kinds of workers."""
 
     @classmethod
-    def start_cluster(cls, size, **settings):
+    def start_cluster(cls, size, compute_nodes=0, **settings):
         cls.cluster = cls.enterClassContext(Cluster(size=size, result_cache_size=0, **settings))
         if size > 2:
             cls.cluster.balance()
         for statement in SCHEMA:
             cls.cluster.run_once(statement)
         cls.home = cls.cluster.home()
-        cls.workers = cls.cluster.others(cls.home)
+        cls.workers = cls.cluster.others(cls.home) + [cls.cluster.add_compute_node() for _ in range(compute_nodes)]
 
     def setUp(self):
         self.db = self.connect("force")
@@ -143,12 +143,12 @@ class FragmentRules:
             self.assertEqual(self.explain(BY_CITY, self.connect(mode)), "", mode)
 
 
-class LocalParts(FragmentRules, ClusterTest):
-    """The second of two nodes does not vote, so its loss causes no election."""
+class WorkerRules(FragmentRules):
+    """What holds for a home with one worker, whose loss causes no election."""
 
     @classmethod
-    def setUpClass(cls):
-        cls.start_cluster(2)
+    def start_cluster(cls, size, **options):
+        super().start_cluster(size, **options)
         (cls.worker,) = cls.workers
         cls.cluster.run_once("CREATE TABLE wide AS SELECT generate_series(1, 90000) n")
 
@@ -391,11 +391,6 @@ class LocalParts(FragmentRules, ClusterTest):
         self.assertIn(f"node {self.worker.id} was lost", self.assert_fails("08006", db.receive))
         self.assertEqual(db.run("SELECT count(*) FROM wide WHERE n > 0"), "90000")
 
-    def test_a_drained_node_is_not_used(self):
-        self.db.run(f"ALTER CLUSTER DRAIN NODE {self.worker.id}")
-        self.addCleanup(self.cluster.run, f"ALTER CLUSTER RESUME NODE {self.worker.id}")
-        wait_until(lambda: not self.explain(BY_CITY), "a plan without the worker")
-
     @slow
     def test_a_frozen_worker_is_given_up(self):
         self.worker.pause()
@@ -414,15 +409,34 @@ class LocalParts(FragmentRules, ClusterTest):
         self.wait_running(0)
 
 
+class LocalParts(WorkerRules, ClusterTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.start_cluster(2)
+
+    def test_a_drained_node_is_not_used(self):
+        self.db.run(f"ALTER CLUSTER DRAIN NODE {self.worker.id}")
+        self.addCleanup(self.cluster.run, f"ALTER CLUSTER RESUME NODE {self.worker.id}")
+        wait_until(lambda: not self.explain(BY_CITY), "a plan without the worker")
+
+
+class ComputeWorker(WorkerRules, ClusterTest):
+    @classmethod
+    def setUpClass(cls):
+        bucket = Bucket()
+        cls.addClassCleanup(bucket.close)
+        cls.start_cluster(1, compute_nodes=1, **bucket.settings)
+
+
 @slow
 class SharedBucket(FragmentRules, ClusterTest):
     @classmethod
     def setUpClass(cls):
         bucket = Bucket()
         cls.addClassCleanup(bucket.close)
-        cls.start_cluster(3, **bucket.settings)
+        cls.start_cluster(3, compute_nodes=2, **bucket.settings)
 
-    def test_a_retry_uses_the_remaining_worker(self):
+    def test_a_retry_uses_the_remaining_workers(self):
         expected, (sent, retried) = self.connect("off").rows(SLOW_SHUFFLE), self.count_shares()
         lost = self.workers[0]
         self.db.send(SLOW_SHUFFLE)
@@ -430,4 +444,4 @@ class SharedBucket(FragmentRules, ClusterTest):
         lost.kill()
         self.addCleanup(lost.start)
         self.assertEqual(self.db.receive(), expected)
-        self.assertEqual(self.count_shares(), (sent + 3, retried + 2))
+        self.assertEqual(self.count_shares(), (sent + 7, retried + 4))

@@ -21,7 +21,7 @@ class Soak(ClusterTest):
         self.run_nemesis(duration(30 * 60))
 
     def test_histories_under_all_faults_with_a_bucket(self):
-        self.run_nemesis(duration(5 * 60), "bucket")
+        self.run_nemesis(duration(30 * 60), "bucket")
 
     def test_histories_under_all_faults_on_five_nodes(self):
         self.run_nemesis(duration(5 * 60), "spread")

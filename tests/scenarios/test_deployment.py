@@ -73,12 +73,37 @@ class FilesTest(unittest.TestCase):
         self.assertEqual(objects["Service/db-sightline"]["spec"]["ports"][-1]["targetPort"], 32010)
         self.assertIn({"port": 32010}, objects["NetworkPolicy/db-sightline"]["spec"]["ingress"][-1]["ports"])
 
+    def test_compute_nodes(self):
+        self.assertNotIn("Deployment/db-sightline-compute", render_chart())
+        settings = {"parts_url": "s3://bucket"}
+        objects = render_chart(settings=settings, compute={"enabled": True, "settings": {"threads": 1000000}})
+        spec, scaler = (objects[f"{kind}/db-sightline-compute"]["spec"] for kind in ("Deployment", "HorizontalPodAutoscaler"))
+        self.assertEqual((scaler["scaleTargetRef"]["name"], spec.get("replicas")), ("db-sightline-compute", None))
+        (container,) = spec["template"]["spec"]["containers"]
+        self.assertIn("cpu", container["resources"]["requests"])
+        self.assertIn({"name": "SIGHTLINE_THREADS", "value": "1000000"}, container["env"])
+        labels = spec["template"]["metadata"]["labels"]
+        for service in ("db-sightline", "db-sightline-peers"):
+            self.assertFalse(objects[f"Service/{service}"]["spec"]["selector"].items() <= labels.items())
+        peers = objects["NetworkPolicy/db-sightline"]["spec"]["ingress"][0]["from"][0]["podSelector"]
+        self.assertIn(labels["app.kubernetes.io/name"], peers["matchExpressions"][0]["values"])
+        members = render_chart(settings=settings)["StatefulSet/db-sightline"]
+        self.assertEqual(objects["StatefulSet/db-sightline"], members)
+
+        fixed = render_chart(settings=settings, compute={"enabled": True, "autoscaling": {"enabled": False}})
+        self.assertNotIn("HorizontalPodAutoscaler/db-sightline-compute", fixed)
+        self.assertEqual(fixed["Deployment/db-sightline-compute"]["spec"]["replicas"], 2)
+
     def test_more_replicas_restart_no_pod(self):
         three, five = (render_chart(replicas=count)["StatefulSet/db-sightline"]["spec"] for count in (3, 5))
         self.assertEqual(three["template"], five["template"])
 
     def test_invalid_values_are_refused(self):
-        for values, message in [({"replicas": 2}, "must be 1, or 3 and more"), ({"replica": 3}, "'replica' not")]:
+        for values, message in [
+            ({"replicas": 2}, "must be 1, or 3 and more"),
+            ({"replica": 3}, "'replica' not"),
+            ({"compute": {"enabled": True}}, "set settings.parts_url"),
+        ]:
             with self.assertRaisesRegex(AssertionError, message):
                 render_chart(**values)
 

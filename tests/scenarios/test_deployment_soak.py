@@ -16,6 +16,7 @@ from pathlib import Path
 
 import psycopg
 import yaml
+from bucket import Bucket
 from cluster import ClusterTest, spawn, wait_until
 from deployments import (
     CHART,
@@ -163,6 +164,25 @@ class ContainersTest(ClusterTest):
         first.start()
         self.assertEqual(cluster.run(COUNT, through=first), "1")
 
+    def test_chart_with_a_compute_node(self):
+        bucket = Bucket()
+        self.addCleanup(bucket.close)
+        *members, compute = list_chart_containers(settings=bucket.settings, compute={"enabled": True})
+        cluster = self.enterContext(Deployment(members))
+        node = cluster.add_container(compute)
+        cluster.nodes.remove(node)
+        node.launch()
+        wait_for_line(node, "waiting for the cluster")
+        self.assert_alive_and_unready(node)
+        self.start(cluster, cluster.nodes)
+        node.wait_ready()
+        cluster.run("CREATE TABLE IF NOT EXISTS t AS SELECT generate_series(1, 1000) n")
+        cluster.run("OPTIMIZE TABLE t")
+        query = "SET distributed_queries = force; SELECT sum(n) FROM t"
+        wait_until(lambda: cluster.run(query) is not None and node.metric("sightline_part_cache_bytes"), "a cached part")
+        self.assertEqual(node.metric("sightline_part_cache_max_bytes"), 10 << 30)
+        node.terminate()
+
 
 class ApiServer:
     """kube-apiserver with etcd on 127.0.0.1. No controller or kubelet runs, so no pod does."""
@@ -264,6 +284,14 @@ class KubernetesTest(unittest.TestCase):
         "tolerations": [{"key": "database", "operator": "Exists"}],
         "podAnnotations": {"a": "b"},
         "listenHost": "[::]",
+        "settings": {"parts_url": "s3://bucket"},
+        "compute": {
+            "enabled": True,
+            "settings": {"threads": 2, "s3_secret_key": "its own"},
+            "nodeSelector": {"pool": "spot"},
+            "tolerations": [{"key": "spot", "operator": "Exists"}],
+            "priorityClassName": "system-cluster-critical",
+        },
     }
 
     def test_chart_on_an_api_server(self):
@@ -282,6 +310,10 @@ class KubernetesTest(unittest.TestCase):
             pod = {"apiVersion": "v1", "kind": "Pod", **template}
             status, body, _ = server.dry_run(pod)
             self.assertEqual(status, 201, body)
+        template = objects["Deployment/db-sightline-compute"]["spec"]["template"]
+        template["metadata"]["name"] = "db-sightline-compute-0"
+        status, body, _ = server.dry_run({"apiVersion": "v1", "kind": "Pod", **template})
+        self.assertEqual(status, 201, body)
         # The server does check fields and the security profile.
         self.assertEqual(server.dry_run(pod | {"spec": pod["spec"] | {"unknown": 1}})[0], 400)
         self.assertEqual(server.dry_run(pod | {"spec": pod["spec"] | {"securityContext": {}}})[0], 403)

@@ -23,7 +23,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("numeric", "numeric", &[]),
     ("types", "types", &["macros", "numeric"]),
     ("storage/cipher", "cipher", &["types"]),
-    ("storage/objects", "objects", &["types"]),
+    ("storage/objects", "objects", &["cipher"]),
     ("storage/budget", "budget", &["macros"]),
     ("storage/catalog", "catalog", &["types"]),
     ("storage/parts", "parts", &["budget", "catalog", "cipher", "objects"]),

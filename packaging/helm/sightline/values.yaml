@@ -40,6 +40,35 @@ resources:
   limits:
     memory: 4Gi
 
+# Nodes that store nothing, and run parts of large queries. They need parts_url, in `settings` or `extraEnv`.
+compute:
+  enabled: false
+  # Unless autoscaling is enabled.
+  replicas: 2
+  # It needs the metrics server.
+  autoscaling:
+    enabled: true
+    minReplicas: 1
+    maxReplicas: 8
+    # Percent of the requested CPU.
+    targetCPUUtilizationPercentage: 60
+    # A pod that leaves takes its cache with it, so the load must have been low for this long.
+    scaleDownDelaySeconds: 600
+  resources:
+    requests:
+      cpu: "2"
+      memory: 4Gi
+    limits:
+      memory: 4Gi
+  # For the cache of parts and for spills. The pod is evicted if they outgrow it.
+  scratchSize: 20Gi
+  # As environment variables, so that they override `settings` and ALTER SYSTEM.
+  settings:
+    part_cache_size: 10GiB
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+
 service:
   type: ClusterIP
   annotations: {}
@@ -68,7 +97,7 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
-# A node hands its groups over for up to 15 seconds, and then closes its store.
+# A node hands its groups over for up to 15 seconds, and then closes its store. A compute node waits 60 for its queries.
 terminationGracePeriodSeconds: 90
 
 # "[::]" where pods have IPv6 addresses.

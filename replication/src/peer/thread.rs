@@ -8,15 +8,15 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 /// A thread with a runtime of its own. Both end when it is dropped.
-pub struct PeerThread {
-    pub runtime: Handle,
+pub(crate) struct PeerThread {
+    pub(crate) runtime: Handle,
     thread: Mutex<Option<(oneshot::Sender<()>, JoinHandle<()>)>>,
 }
 
 impl PeerThread {
     /// # Errors
     /// 58030 from the system.
-    pub fn start() -> Result<PeerThread> {
+    pub(crate) fn start() -> Result<PeerThread> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let (handle, (end, ended)) = (runtime.handle().clone(), oneshot::channel::<()>());
         let run = move || drop(runtime.block_on(ended));
@@ -25,7 +25,7 @@ impl PeerThread {
     }
 
     /// Drops its tasks, and waits until it has ended.
-    pub async fn stop(&self) {
+    pub(crate) async fn stop(&self) {
         let Some((end, thread)) = self.thread.lock().take() else { return };
         drop(end);
         if !matches!(tokio::task::spawn_blocking(move || thread.join()).await, Ok(Ok(()))) {

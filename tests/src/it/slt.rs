@@ -3,7 +3,7 @@
 //! * `slt::local`: a session of `sql` over a fresh store, no wire between.
 //! * `slt::wire`: a server process, simple and extended protocol in turn.
 //! * `slt::relay`: as wire, on three nodes, through one that does not lead the script's tenant.
-//! * `slt::fragments`: as relay, with every query distributed that can be.
+//! * `slt::fragments`: as relay, with every query distributed that can be, to a replica and a compute node.
 //! * `slt::mirror`: as local, with every command applied to a second store in another directory, which is reopened at
 //!   random; afterwards both must be equal. Tables are flushed early, so parts and hot rows mix.
 //!
@@ -123,7 +123,8 @@ async fn run_wire(script: PathBuf) -> Outcome {
 
 async fn run_relay(script: PathBuf, distributed: &'static str) -> Outcome {
     let tenant = format!("slt_{:016x}", hash_of((&script, distributed)));
-    let port = cluster::shared().await?.create_remote_tenant(&tenant).await?;
+    let cluster = if distributed == "on" { cluster::shared().await? } else { cluster::shared_with_workers().await? };
+    let port = cluster.create_remote_tenant(&tenant).await?;
     run_script(&script, || Wire::connect(port, tenant.clone(), distributed)).await
 }
 

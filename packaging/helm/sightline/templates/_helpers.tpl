@@ -9,6 +9,19 @@ app.kubernetes.io/name: sightline
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
+{{/* Another name, so that the Services and the disruption budget select no compute node. */}}
+{{- define "sightline.computeSelector" -}}
+app.kubernetes.io/name: sightline-compute
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{- define "sightline.allNodes" -}}
+matchLabels:
+  app.kubernetes.io/instance: {{ .Release.Name | quote }}
+matchExpressions:
+  - {key: app.kubernetes.io/name, operator: In, values: [sightline, sightline-compute]}
+{{- end -}}
+
 {{- define "sightline.labels" -}}
 {{ include "sightline.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}

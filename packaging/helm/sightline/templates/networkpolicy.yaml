@@ -8,14 +8,12 @@ metadata:
     {{- include "sightline.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels:
-      {{- include "sightline.selector" . | nindent 6 }}
+    {{- include "sightline.allNodes" . | nindent 4 }}
   policyTypes: [Ingress]
   ingress:
     - from:
         - podSelector:
-            matchLabels:
-              {{- include "sightline.selector" . | nindent 14 }}
+            {{- include "sightline.allNodes" . | nindent 12 }}
       ports:
         - port: 5434
     {{- /* A rule with an empty list of sources would admit everybody. */}}

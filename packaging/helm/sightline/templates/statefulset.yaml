@@ -28,16 +28,7 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
-      automountServiceAccountToken: false
-      # Their variables, such as SIGHTLINE_PORT, look like settings.
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      securityContext:
-        {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "sightline.podBasics" . | nindent 6 }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . | quote }}
       {{- end }}
@@ -66,8 +57,7 @@ spec:
           {{- end }}
       containers:
         - name: sightline
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "sightline.image" . | nindent 10 }}
           args: [serve, --config, /etc/sightline/config/config.toml]
           env:
             - name: POD_NAME
@@ -92,21 +82,7 @@ spec:
             - {name: postgres, containerPort: 5433}
             - {name: peer, containerPort: 5434}
             - {name: http, containerPort: 8080}
-          # /health needs no majority, and responds during the log's replay. Restarting a node restores no majority.
-          startupProbe:
-            httpGet: {path: /health, port: http}
-            periodSeconds: 2
-            timeoutSeconds: 5
-            failureThreshold: 150
-          livenessProbe:
-            httpGet: {path: /health, port: http}
-            periodSeconds: 10
-            timeoutSeconds: 10
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /ready, port: http}
-            periodSeconds: 3
-            timeoutSeconds: 3
+          {{- include "sightline.probes" . | nindent 10 }}
           lifecycle:
             # The Service stops sending new connections before the node stops accepting them.
             preStop:
@@ -114,36 +90,9 @@ spec:
                 command: [sleep, "5"]
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/sightline}
-            - {name: config, mountPath: /etc/sightline/config, readOnly: true}
-            - {name: secret, mountPath: /etc/sightline/secret, readOnly: true}
-            {{- if .Values.tlsSecret }}
-            - {name: tls, mountPath: /etc/sightline/tls, readOnly: true}
-            {{- end }}
-            - {name: tmp, mountPath: /tmp}
-            {{- with .Values.extraVolumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+          {{- include "sightline.containerFiles" . | nindent 10 }}
       volumes:
-        - name: config
-          configMap: {name: {{ include "sightline.name" . }}}
-        - name: secret
-          secret: {secretName: {{ include "sightline.secretName" . | quote }}, defaultMode: 0440}
-        {{- with .Values.tlsSecret }}
-        - name: tls
-          secret: {secretName: {{ . | quote }}, defaultMode: 0440}
-        {{- end }}
-        - name: tmp
-          emptyDir: {}
-        {{- with .Values.extraVolumes }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "sightline.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data
