@@ -14,7 +14,7 @@ case ${1:-} in
 http) script=http_api ;;
 tpch | groups | analyst | collation | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
 ingest | dml | foreign_keys | disk | fresh | connect | point | dashboard | application | ageing | catalog | watch | cluster | campaign | encryption | erasure) ;;
-periods | ranges | functions) ;;
+periods | ranges | functions | parts) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
 sources) packages+=(confluent-kafka) ;;
@@ -43,6 +43,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'policies TPC-H under row policies, beside the owner of the tables and a role that is exempt'
     echo 'collation a sort of 5 million Chinese names by pinyin, beside PostgreSQL 15'
     echo 'planning statements with thousands of conditions, aggregates, values or branches, beside PostgreSQL 15'
+    echo 'parts   statements on a table of 100,000 parts, beside one of 100, and a restart'
     echo 'load    1,000 connections and 1,000 statements a second for 10 minutes, then beyond capacity'
     echo 'neighbours the P95 of one tenant beside another with 200 heavy queries, and alone'
     echo 'fragments distributed queries: two nodes with one core each, beside one node with one core'

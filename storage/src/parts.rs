@@ -1,6 +1,8 @@
 //! Parts as snapshots hold them. A part that left the manifest is deleted when the last snapshot that shows it is gone;
 //! in a cluster the ledger decides when.
 
+mod list;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -8,6 +10,7 @@ use roaring::RoaringBitmap;
 use sightline_parts::cluster::ledger::Ledger;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
+pub use self::list::{PartBlock, PartList, PartTotals};
 use crate::column_cache::PartColumns;
 use crate::ids::{ColumnId, Index};
 use crate::keys::Kept;

@@ -15,7 +15,7 @@ use crate::entry::log_ops;
 use crate::error::{Error, Result, SqlState};
 use crate::ids::{GroupId, Index, SequenceId, TableId, TenantId};
 use crate::jobs::Jobs;
-use crate::parts::Part;
+use crate::parts::{Part, PartList};
 use crate::records::Records;
 use crate::rows::{Layout, to_wire};
 use crate::table::{Deletes, HotRows};
@@ -24,7 +24,7 @@ use crate::table::{Deletes, HotRows};
 #[derive(Clone, Debug)]
 pub struct TableSnapshot {
     pub def: Arc<TableDef>,
-    pub parts: Arc<Vec<Arc<Part>>>,
+    pub parts: PartList,
     pub(crate) rows: HotRows,
     pub(crate) layout: Arc<Layout>,
     /// `_row` of the next row.
@@ -53,7 +53,7 @@ impl TableSnapshot {
         TableSnapshot {
             layout: Arc::new(Layout::new(&def)),
             def,
-            parts: Arc::default(),
+            parts: PartList::default(),
             rows: HotRows::default(),
             next_row: 0,
             own_from: None,
@@ -69,7 +69,7 @@ impl TableSnapshot {
 
     /// A table of these rows, outside any log: for tests of readers.
     pub fn assemble(def: Arc<TableDef>, parts: Vec<Arc<Part>>, rows: HotRows) -> TableSnapshot {
-        TableSnapshot { parts: Arc::new(parts), rows, ..TableSnapshot::new(def, Index(0)) }
+        TableSnapshot { parts: parts.into(), rows, ..TableSnapshot::new(def, Index(0)) }
     }
 
     /// Only the rows that these operations bring to a table, whatever they delete.
@@ -92,7 +92,7 @@ impl TableSnapshot {
                 _ => {}
             }
         }
-        table.parts = Arc::new(parts);
+        table.parts = parts.into();
         Ok(table)
     }
 
@@ -117,7 +117,7 @@ impl TableSnapshot {
 
     /// The table with other rows.
     pub(crate) fn with_rows(&self, parts: Vec<Arc<Part>>, rows: HotRows, next_row: u64) -> TableSnapshot {
-        TableSnapshot { parts: Arc::new(parts), rows, next_row, ..self.edit() }
+        TableSnapshot { parts: parts.into(), rows, next_row, ..self.edit() }
     }
 
     /// The same rows in the columns of another definition of the table.
@@ -161,7 +161,7 @@ impl TableSnapshot {
 
     /// How many rows it shows, exactly.
     pub fn rows(&self) -> u64 {
-        self.cold_rows() + self.rows.rows()
+        self.parts.totals().rows + self.rows.rows()
     }
 
     /// `_row` of the next row. It only grows, whatever becomes of the rows.
@@ -181,9 +181,11 @@ impl TableSnapshot {
 
     /// Whether all these committed rows are at these positions and not deleted.
     pub fn has_rows(&self, rows: &Deletes) -> bool {
-        let find = |path: &String| self.parts.binary_search_by(|part| part.meta.path.cmp(path));
         self.rows.clone().delete(&rows.hot).is_ok()
-            && rows.parts.iter().all(|(path, rows)| find(path).is_ok_and(|at| self.parts[at].without(rows).is_some()))
+            && rows
+                .parts
+                .iter()
+                .all(|(path, rows)| self.parts.find(path).is_some_and(|part| part.without(rows).is_some()))
     }
 
     /// Whether it shows changes of a transaction that has not committed.
@@ -218,11 +220,7 @@ impl TableSnapshot {
 
     /// Bytes of its parts.
     pub fn cold_bytes(&self) -> u64 {
-        self.parts.iter().map(|p| p.meta.size).sum()
-    }
-
-    fn cold_rows(&self) -> u64 {
-        self.parts.iter().map(|p| p.rows()).sum()
+        self.parts.totals().bytes
     }
 }
 
@@ -252,10 +250,7 @@ pub struct TenantSnapshot {
 impl TenantSnapshot {
     /// The listed part with this path, and its table.
     pub fn find_part(&self, path: &str) -> Option<(&TableDef, &Arc<Part>)> {
-        self.tables.values().find_map(|table| {
-            let index = table.parts.binary_search_by(|part| part.meta.path.as_str().cmp(path)).ok()?;
-            Some((&*table.def, &table.parts[index]))
-        })
+        self.tables.values().find_map(|table| Some((&*table.def, table.parts.find(path)?)))
     }
 
     /// A tenant without anything.

@@ -193,6 +193,8 @@ struct LoadedTenant {
     /// All versions of each table.
     versions: HashMap<TableId, HashMap<u32, Arc<TableDef>>>,
     tables: HashMap<TableId, TableSnapshot>,
+    /// By path: an encrypted store does not keep all paths in order.
+    parts: HashMap<TableId, BTreeMap<String, Arc<Part>>>,
     sequences: BTreeMap<SequenceId, SequenceState>,
     jobs: BTreeMap<u32, Job>,
     records: Records,
@@ -320,10 +322,7 @@ impl Loader {
         let (owner, id, _) = table_key(k)?;
         let message: PartMessage = decode(v, "the manifest")?;
         let part = Arc::new(Part::listed(message.into_meta()?, self.deleter.clone()));
-        let table = self.table(owner, id)?;
-        // An encrypted store does not keep all paths in order.
-        let position = table.parts.partition_point(|other| other.meta.path < part.meta.path);
-        Arc::make_mut(&mut table.parts).insert(position, part);
+        self.parts(owner, id)?.insert(part.meta.path.clone(), part);
         Ok(())
     }
 
@@ -363,16 +362,21 @@ impl Loader {
             }
             key::DELETED_PART => {
                 let path = rest.strip_suffix(&[0]).ok_or_else(bad)?;
-                let parts = Arc::make_mut(&mut table.parts);
-                let at = parts.binary_search_by(|p| p.meta.path.as_bytes().cmp(path)).map_err(|_| bad())?;
+                let part =
+                    self.parts(owner, id)?.get_mut(std::str::from_utf8(path).map_err(|_| bad())?).ok_or_else(bad)?;
                 for (entry, positions) in sets::read(index, v)? {
-                    let without = parts[at].without(&positions).ok_or_else(|| damaged("a set of deleted rows"))?;
-                    parts[at] = Arc::new(without.deleted_by(entry));
+                    let without = part.without(&positions).ok_or_else(|| damaged("a set of deleted rows"))?;
+                    *part = Arc::new(without.deleted_by(entry));
                 }
                 Ok(())
             }
             _ => Err(bad()),
         }
+    }
+
+    fn parts(&mut self, owner: (GroupId, TenantId), id: TableId) -> Result<&mut BTreeMap<String, Arc<Part>>> {
+        self.table(owner, id)?;
+        Ok(self.tenants.entry(owner).or_default().parts.entry(id).or_default())
     }
 
     fn table(&mut self, owner: (GroupId, TenantId), id: TableId) -> Result<&mut TableSnapshot> {
@@ -459,12 +463,15 @@ impl LoadedTenant {
     }
 
     fn into_snapshot(
-        self,
+        mut self,
         group: GroupId,
         tenant: TenantId,
         index: Index,
         deleter: Option<&Deleter>,
     ) -> TenantSnapshot {
+        for (id, table) in &mut self.tables {
+            table.parts = self.parts.remove(id).unwrap_or_default().into_values().collect();
+        }
         let tables = self.tables.into_iter().map(|(id, t)| (id, Arc::new(t))).collect();
         let snapshot = TenantSnapshot {
             tables,

@@ -6,7 +6,7 @@ use sightline_types::ids::{ColumnId, Index};
 use crate::encryption::PartKey;
 
 /// One immutable Parquet file, as the manifest knows it.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct PartMeta {
     /// Below the root of the object store: `cold/{tenant}/{table}/{partition}/{first:016x}-{last:016x}-{uuid}.parquet`.
     /// In a cluster `-t{term}` follows the uuid.

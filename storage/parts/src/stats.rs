@@ -1,5 +1,6 @@
 //! The zone map of a part: NULL counts, least and greatest value of each column, gathered while the part is written.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{
@@ -19,7 +20,7 @@ use sightline_types::error::Result;
 use sightline_types::ids::ColumnId;
 use sightline_types::sql_type::SqlType;
 
-use crate::ColumnStats;
+use crate::{ColumnStats, PartMeta};
 
 /// Longer strings are cut in bounds: a zone map needs no whole documents.
 const BOUND_BYTES_MAX: usize = 64;
@@ -82,6 +83,38 @@ impl StatsBuilder {
             ColumnStats { column: c.column, nulls: c.nulls, bounds, exact }
         };
         self.columns.into_iter().map(finish).collect()
+    }
+}
+
+/// Describes parts as if they were one file, for pruning: its rows, log entries and zone map cover theirs. It has no path.
+pub fn summarize_parts<'a>(parts: impl Iterator<Item = &'a PartMeta> + Clone) -> PartMeta {
+    let mut columns = BTreeMap::<ColumnId, Vec<(&ColumnStats, u64)>>::new();
+    for (stats, rows) in parts.clone().flat_map(|part| part.columns.iter().map(|stats| (stats, part.rows))) {
+        columns.entry(stats.column).or_default().push((stats, rows));
+    }
+    let (count, rows) = (parts.clone().count(), parts.clone().map(|part| part.rows).sum::<u64>());
+    let summarize = |(column, stored): (ColumnId, Vec<(&ColumnStats, u64)>)| {
+        let nulls = stored.iter().map(|(stats, _)| stats.nulls).sum::<u64>();
+        if stored.len() < count {
+            // Parts from before the column have its default, which may be NULL or any value.
+            return ColumnStats { column, nulls: nulls.max(1), bounds: None, exact: false };
+        }
+        let filled = stored.iter().filter(|(stats, rows)| stats.nulls < *rows);
+        let all = filled.map(|(stats, _)| stats.bounds.as_deref()).collect::<Option<Vec<_>>>();
+        // Bounds of different types cannot be joined.
+        let joined = all.and_then(|all| concat(&all).ok()).filter(|joined| joined.null_count() == 0);
+        let bounds = match joined.and_then(|joined| bounds(&joined).ok()) {
+            Some(Bounds::Values(pair)) => Some(pair),
+            Some(Bounds::Empty | Bounds::Unknown) | None => None,
+        };
+        ColumnStats { column, nulls, bounds, exact: stored.iter().all(|(stats, _)| stats.exact) }
+    };
+    PartMeta {
+        rows,
+        first: parts.clone().map(|part| part.first).min().unwrap_or_default(),
+        last: parts.map(|part| part.last).max().unwrap_or_default(),
+        columns: columns.into_iter().map(summarize).collect(),
+        ..PartMeta::default()
     }
 }
 

@@ -236,11 +236,7 @@ impl Compaction<'_> {
     /// The old parts as they are now; none if one of them is gone.
     fn current(&self, now: &TenantSnapshot, table: TableId) -> Option<Vec<Arc<Part>>> {
         let listed = &now.tables.get(&table)?.parts;
-        let find = |old: &Arc<Part>| {
-            let at = listed.binary_search_by(|p| p.meta.path.cmp(&old.meta.path)).ok()?;
-            Some(listed[at].clone())
-        };
-        self.group.parts.iter().map(find).collect()
+        self.group.parts.iter().map(|old| listed.find(&old.meta.path).cloned()).collect()
     }
 
     /// Where the deleted rows of the old parts are in the new ones, as far as they are kept. `numbers` are the `_row`s of old

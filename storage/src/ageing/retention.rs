@@ -6,12 +6,12 @@ use arrow::array::{ArrayRef, AsArray};
 use arrow::datatypes::{DataType, Date32Type, TimestampMicrosecondType};
 
 use crate::catalog::{PartitionExpr, TableDef};
-use crate::parts::Part;
+use crate::parts::{Part, PartList};
 
 const DAY_US: i64 = 86_400_000_000;
 
 /// Parts whose newest time is older than `retention`, by the first time in `partition_by`. Rows without a time stay.
-pub(crate) fn expired(def: &TableDef, parts: &[Arc<Part>], now_us: i64) -> Vec<Arc<Part>> {
+pub(crate) fn expired(def: &TableDef, parts: &PartList, now_us: i64) -> Vec<Arc<Part>> {
     let time = def.partition_by.iter().find_map(|expr| match expr {
         PartitionExpr::Hour(c) | PartitionExpr::Day(c) | PartitionExpr::Month(c) | PartitionExpr::Year(c) => Some(*c),
         PartitionExpr::Value(_) | PartitionExpr::Hash(..) => None,

@@ -57,7 +57,8 @@ fn assert_table(old: Option<&TableSnapshot>, new: &TableSnapshot, index: Index) 
     // Deletes name hot rows by their numbers.
     assert!(old.is_none_or(|old| old.next_row <= new.next_row), "a row number is never used twice");
     assert!(new.changed.max(new.since) <= index, "a table refers to no later entry");
-    if old.is_none_or(|old| !Arc::ptr_eq(&old.parts, &new.parts)) {
-        assert!(new.parts.is_sorted_by(|a, b| a.meta.path < b.meta.path), "parts are listed once, sorted by path");
+    let earlier = old.map(|old| old.parts.clone()).unwrap_or_default();
+    if !earlier.is_same(&new.parts) {
+        assert!(new.parts.is_sorted_since(&earlier), "parts are listed once, sorted by path");
     }
 }

@@ -16,7 +16,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::ids::ObjectId;
 use crate::ids::{Index, TableId};
 use crate::kv::{Effect, Family, key};
-use crate::parts::Part;
+use crate::parts::{Deleter, Part, PartList};
 use crate::rows::Layout;
 use crate::snapshot::TableSnapshot;
 use crate::table::hot::Gone;
@@ -126,7 +126,7 @@ impl Stage<'_> {
             added.push(meta);
         }
         let id = table.def.id;
-        table.parts = Arc::new(with_parts(&table.parts, &added, deleter.as_ref()));
+        table.parts = table.parts.update([], list_parts(&added, deleter.as_ref()));
         self.list(id, &added)
     }
 
@@ -176,16 +176,15 @@ impl Stage<'_> {
         }
         let index = self.index;
         let Some(table) = self.table_mut(id) else { return moved() };
-        let mut listed = Vec::clone(&table.parts);
+        let mut changed = Vec::with_capacity(parts.len());
         for (path, positions) in parts {
-            // Parts are in the order of their paths.
-            let Ok(at) = listed.binary_search_by(|p| p.meta.path.as_str().cmp(path)) else { return moved() };
-            let Some(without) = listed[at].without(positions) else {
+            let Some(part) = table.parts.find(path) else { return moved() };
+            let Some(without) = part.without(positions) else {
                 return Err(Reject::Outcome(Outcome::Conflict));
             };
-            listed[at] = Arc::new(without.deleted_by(index));
+            changed.push(Arc::new(without.deleted_by(index)));
         }
-        table.parts = Arc::new(listed);
+        table.parts = table.parts.update([], changed);
         for (path, positions) in parts.iter().filter(|(_, positions)| !positions.is_empty()) {
             self.note_deleted_cold(id, path, positions);
         }
@@ -221,7 +220,7 @@ impl Stage<'_> {
     }
 
     /// Rows of the table that this command, or an earlier one of the entry, brought or removed are gone as well.
-    fn forget_rows(&mut self, id: TableId, parts: &[Arc<Part>]) {
+    fn forget_rows(&mut self, id: TableId, parts: &PartList) {
         self.removed.extend(parts.iter().cloned());
         self.pieces.retain(|(table, _)| *table != id);
         self.forget_deleted(id);
@@ -250,7 +249,7 @@ impl Stage<'_> {
         let rows_end = table.rows.end_through(to).unwrap_or_default();
         table.flushed = to;
         table.rows.drop_through(to);
-        table.parts = Arc::new(without(with_parts(&table.parts, add, deleter.as_ref()), deleted)?);
+        table.parts = without(table.parts.update([], list_parts(add, deleter.as_ref())), deleted)?;
         let id = table.def.id;
         let mut end = self.table_key(id);
         end.extend((to.0 + 1).to_be_bytes());
@@ -271,17 +270,16 @@ impl Stage<'_> {
         let Some(table) = self.table(id) else { return stale() };
         let mut removed = BTreeMap::new();
         for (path, deleted_rows) in remove {
-            let Ok(at) = table.parts.binary_search_by(|p| p.meta.path.cmp(path)) else { return stale() };
-            if table.parts[at].deleted_rows() != *deleted_rows {
+            let Some(part) = table.parts.find(path) else { return stale() };
+            if part.deleted_rows() != *deleted_rows {
                 return moved();
             }
-            removed.insert(path.as_str(), table.parts[at].clone());
+            removed.insert(path.as_str(), part.clone());
         }
         let id = table.def.id;
-        let left = table.parts.iter().filter(|p| !removed.contains_key(p.meta.path.as_str())).cloned();
-        let parts = without(with_parts(&left.collect::<Vec<_>>(), add, deleter.as_ref()), deleted)?;
+        let parts = without(table.parts.update(removed.keys().copied(), list_parts(add, deleter.as_ref())), deleted)?;
         let table = self.table_mut(id).expect("it was there a moment ago");
-        table.parts = Arc::new(parts);
+        table.parts = parts;
         for (path, part) in &removed {
             self.effects.push(Effect::Delete(Family::Manifest, self.part_key(id, path)));
             if part.deletion.is_some() {
@@ -305,25 +303,21 @@ impl Stage<'_> {
     }
 }
 
-fn with_parts(old: &[Arc<Part>], add: &[PartMeta], deleter: Option<&crate::parts::Deleter>) -> Vec<Arc<Part>> {
-    let added = add.iter().map(|meta| Arc::new(Part::listed(meta.clone(), deleter.cloned())));
-    let mut parts = old.iter().cloned().chain(added).collect::<Vec<_>>();
-    // In the order in which a reopened store finds them.
-    parts.sort_by(|a, b| a.meta.path.cmp(&b.meta.path));
-    parts
+fn list_parts(metas: &[PartMeta], deleter: Option<&Deleter>) -> Vec<Arc<Part>> {
+    metas.iter().map(|meta| Arc::new(Part::listed(meta.clone(), deleter.cloned()))).collect()
 }
 
-/// The parts with more of their rows deleted.
-fn without(mut parts: Vec<Arc<Part>>, deleted: &[PartDeletes]) -> Result<Vec<Arc<Part>>> {
+/// The parts with more of their rows deleted. Several entries may have deleted rows of one part.
+fn without(parts: PartList, deleted: &[PartDeletes]) -> Result<PartList> {
+    let mut changed = BTreeMap::<&str, Arc<Part>>::new();
     for gone in deleted {
-        let at = parts.binary_search_by(|p| p.meta.path.cmp(&gone.path));
-        let left = at.ok().and_then(|at| Some((at, parts[at].without(&gone.positions)?)));
-        let Some((at, left)) = left else {
+        let part = changed.get(gone.path.as_str()).or_else(|| parts.find(&gone.path));
+        let Some(left) = part.and_then(|part| part.without(&gone.positions)) else {
             return Err(Error::internal("maintenance deletes rows that its parts do not have"));
         };
-        parts[at] = Arc::new(left.deleted_by(gone.at));
+        changed.insert(&gone.path, Arc::new(left.deleted_by(gone.at)));
     }
-    Ok(parts)
+    Ok(if changed.is_empty() { parts } else { parts.update([], changed.into_values().collect()) })
 }
 
 /// Their conditions are the same, under the same names.

@@ -298,8 +298,7 @@ fn list_added(entry: &Entry, tenant: &TenantSnapshot) -> Vec<Arc<Part>> {
             continue;
         };
         for candidate in tenant.tables.values().filter(|t| *table == TableId(0) || t.def.id == *table) {
-            let positions = add.iter().map(|meta| candidate.parts.binary_search_by(|p| p.meta.path.cmp(&meta.path)));
-            found.extend(positions.flatten().map(|at| candidate.parts[at].clone()));
+            found.extend(add.iter().filter_map(|meta| candidate.parts.find(&meta.path)).cloned());
         }
     }
     found

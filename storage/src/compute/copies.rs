@@ -291,7 +291,7 @@ fn assemble_tenant(catalog: &TenantSnapshot, mut parts: Vec<(TableId, Arc<Part>)
         let dropped = || Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "a table is no longer listed");
         let table = tenant.tables.get_mut(&listed[0].0).ok_or_else(dropped)?;
         let mut filled = TableSnapshot::clone(table);
-        filled.parts = Arc::new(listed.iter().map(|(_, part)| part.clone()).collect());
+        filled.parts = listed.iter().map(|(_, part)| part.clone()).collect();
         *table = Arc::new(filled);
     }
     Ok(Arc::new(tenant))

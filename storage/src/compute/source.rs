@@ -54,6 +54,5 @@ fn describe_tenant(snapshot: &TenantSnapshot, request: &Request, grace: Duration
 }
 
 fn find_part<'a>(snapshot: &'a TenantSnapshot, name: &PartName) -> Option<&'a Arc<Part>> {
-    let parts = &snapshot.tables.get(&TableId(name.table))?.parts;
-    parts.binary_search_by(|part| part.meta.path.cmp(&name.path)).ok().map(|position| &parts[position])
+    snapshot.tables.get(&TableId(name.table))?.parts.find(&name.path)
 }

@@ -24,7 +24,9 @@ impl Engine {
     #[boxed]
     pub async fn arrived(&self, table: &TableSnapshot, since: Index, first: u64) -> Result<TableSnapshot> {
         let mut parts = Vec::new();
-        for part in table.parts.iter().filter(|p| p.meta.last > since && p.rows() > 0) {
+        for part in
+            table.parts.narrow(|meta| meta.last > since).into_iter().filter(|p| p.meta.last > since && p.rows() > 0)
+        {
             let mut gone = all_rows(part) - rows_from(&self.parts, &part.meta, first).await?;
             gone |= part.deletion.as_ref().map(Deletion::positions).unwrap_or_default();
             let left = part.with_deleted(&gone).ok_or_else(|| damaged("a set of deleted rows"))?;

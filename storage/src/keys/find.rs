@@ -25,6 +25,7 @@ use crate::error::{Error, Result};
 use crate::ids::TenantId;
 use crate::parts::Part;
 use crate::snapshot::TableSnapshot;
+use crate::table::PartMeta;
 use crate::table::store::PartStore;
 use crate::table::stored::{column_of, converted, missing_value};
 
@@ -90,11 +91,23 @@ impl KeySearch {
         self.index
     }
 
+    /// The parts that have rows, without the blocks of them in which none of the keys can be.
+    fn list_parts<'a>(
+        &self,
+        table: &'a TableSnapshot,
+        keys: &[ArrayRef],
+        hashes: &[Option<u64>],
+    ) -> Vec<&'a Arc<Part>> {
+        let mut parts = table.parts.narrow(|meta| !self.within(meta, keys, hashes).is_ok_and(|keys| keys.is_empty()));
+        parts.retain(|part| part.rows() > 0);
+        parts
+    }
+
     /// The hashes of those keys that may be in the part by its zone map.
-    fn within(&self, part: &Part, keys: &[ArrayRef], hashes: &[Option<u64>]) -> Result<Vec<u64>> {
+    fn within(&self, part: &PartMeta, keys: &[ArrayRef], hashes: &[Option<u64>]) -> Result<Vec<u64>> {
         let mut may = hashes.to_vec();
         for (column, keys) in self.columns.iter().zip(keys) {
-            let stats = part.meta.columns.iter().find(|s| s.column == column.id);
+            let stats = part.columns.iter().find(|s| s.column == column.id);
             let bounds = stats.and_then(|s| s.bounds.as_ref());
             let Some(bounds) = bounds.filter(|b| b.data_type() == keys.data_type() && orders(b.data_type())) else {
                 continue;
@@ -172,8 +185,8 @@ impl Finder {
         if table.rows.has_hash(search, &self.keeper.memory, &wanted)? {
             return Ok(true);
         }
-        for part in table.parts.iter().filter(|p| p.rows() > 0) {
-            let wanted = search.within(part, keys, hashes)?;
+        for part in search.list_parts(table, keys, hashes) {
+            let wanted = search.within(&part.meta, keys, hashes)?;
             if wanted.is_empty() {
                 continue;
             }
@@ -201,8 +214,8 @@ impl Finder {
         if let Some(row) = table.rows.with_hash(search, &self.keeper.memory, hash, is_it)? {
             return Ok(Found::Row(columns.iter().map(|c| column_of(c, &row)).collect::<Result<_>>()?));
         }
-        for part in table.parts.iter().filter(|p| p.rows() > 0) {
-            if search.within(part, key, &hashes)?.is_empty() {
+        for part in search.list_parts(table, key, &hashes) {
+            if search.within(&part.meta, key, &hashes)?.is_empty() {
                 continue;
             }
             let Some(rows) = self.table(part, search).await? else { return Ok(Found::Unknown) };

@@ -17,10 +17,6 @@ pub(crate) async fn find_again(
     now: &TableSnapshot,
     rows: &Deletes,
 ) -> Result<Option<Deletes>> {
-    let listed = |snapshot: &TableSnapshot, path: &str| {
-        let at = snapshot.parts.binary_search_by(|p| p.meta.path.as_str().cmp(path)).ok()?;
-        Some(snapshot.parts[at].clone())
-    };
     let mut found = Deletes { own: rows.own.clone(), ..Deletes::default() };
     let mut lost = RoaringTreemap::new();
     for row in &rows.hot {
@@ -31,7 +27,7 @@ pub(crate) async fn find_again(
         };
     }
     for (path, positions) in &rows.parts {
-        match (listed(now, path), listed(before, path)) {
+        match (now.parts.find(path), before.parts.find(path)) {
             // Parts that the transaction itself brings are in neither.
             (Some(_), _) | (None, None) => drop(found.parts.insert(path.clone(), positions.clone())),
             (None, Some(part)) => {
@@ -43,7 +39,7 @@ pub(crate) async fn find_again(
     if lost.is_empty() {
         return Ok(None);
     }
-    for part in now.parts.iter().filter(|p| listed(before, &p.meta.path).is_none()) {
+    for part in now.parts.list_added(&before.parts) {
         let numbers = row_numbers(store, &part.meta).await?;
         for (number, position) in numbers.into_iter().zip(0_u32..) {
             if lost.remove(number) {

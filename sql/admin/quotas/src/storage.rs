@@ -16,8 +16,8 @@ fn measure_table(table: &TableSnapshot) -> u64 {
     }
     let scale =
         |bytes: u64, live: u64, all: u64| (u128::from(bytes) * u128::from(live) / u128::from(all.max(1))) as u64;
-    let cold = table.parts.iter().map(|part| scale(part.meta.size, part.rows(), part.meta.rows)).sum::<u64>();
-    cold + scale(table.hot_bytes(), table.hot_rows(), table.hot_rows() + table.hot_deleted_rows())
+    table.parts.totals().live_bytes
+        + scale(table.hot_bytes(), table.hot_rows(), table.hot_rows() + table.hot_deleted_rows())
 }
 
 /// The bytes that operations add, and those of the tables that they empty or drop.

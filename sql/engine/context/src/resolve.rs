@@ -131,6 +131,11 @@ fn ours(name: &str) -> Option<&str> {
     name.strip_prefix('\u{2}')?.split_once(' ').map(|(_, rest)| rest).filter(|rest| signed(rest) == name)
 }
 
+/// Whether SQL that we wrote names a relation in a way that no other process accepts.
+pub fn has_signed_names(text: &str) -> bool {
+    remove_signatures(text).len() < text.len()
+}
+
 /// Whether a relation is named by a statement of ours, which has asked for its rights.
 pub fn is_ours(name: &str) -> bool {
     ours(name).is_some_and(|rest| !rest.starts_with(LOCKED)) || name.starts_with(OF_SEGMENT)

@@ -1,6 +1,5 @@
 //! Plans a query at its home for several nodes: its stages, each node's shares, and the requests to the workers.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 
 use datafusion::common::Result as PlanResult;
@@ -211,9 +210,9 @@ impl Layout<'_> {
     /// Returns the workers' shares, and the rows that remain for the home.
     fn divide_table(&self, table: &TableSnapshot, parts: Vec<Arc<Part>>) -> Result<(Vec<Share>, Arc<TableSnapshot>)> {
         // Only the home has the parts of an open transaction, or those that were merged since an old snapshot.
-        let current = self.committed.tables.get(&table.def.id).into_iter().flat_map(|current| current.parts.iter());
-        let current = current.map(|part| part.meta.path.as_str()).collect::<HashSet<_>>();
-        let (parts, private): (Vec<_>, Vec<_>) = parts.into_iter().partition(|part| current.contains(&*part.meta.path));
+        let current = self.committed.tables.get(&table.def.id).map(|current| current.parts.clone()).unwrap_or_default();
+        let is_listed = |part: &Arc<Part>| current.is_same(&table.parts) || current.find(&part.meta.path).is_some();
+        let (parts, private): (Vec<_>, Vec<_>) = parts.into_iter().partition(is_listed);
         // Sending hot rows costs more than scanning them.
         let sends_hot = self.query.source.is_forced && table.hot_bytes() <= HOT_BYTES_MAX;
         let mut shares = if self.is_ordered || parts.is_empty() {

@@ -15,6 +15,7 @@ use sightline_context::database::{Database, Registered, SessionInfo, identity_of
 use sightline_context::memory::Owner;
 use sightline_context::notify::NotifyState;
 use sightline_context::query::{PlanScope, QueryContext};
+use sightline_context::resolve::has_signed_names;
 use sightline_context::session_handle::SessionHandle;
 use sightline_context::settings::Settings;
 use sightline_plan::distribute::{Source, optimize_plan};
@@ -66,12 +67,15 @@ fn build_setting(name: &str, value: &str) -> Setting {
     Setting { name: name.to_owned(), value: value.to_owned() }
 }
 
-/// Plans the home's own statement as its workers will; none if it needs the session.
+/// Plans the home's own statement as its workers will; none if it needs the session, or names that only this process knows.
 pub(crate) async fn plan_at_home(
     ctx: &QueryContext,
     committed: &Arc<TenantSnapshot>,
     source: &Source,
 ) -> Result<Option<LogicalPlan>> {
+    if has_signed_names(&source.statement.text) {
+        return Ok(None);
+    }
     let parsed = parse_text(&ctx.database, &source.statement.text)?;
     let ctx = Arc::new(QueryContext { given: Vec::new(), done: None, ..ctx.with_snapshot(committed.clone(), None) });
     plan_text(&ctx, &parsed, &source.types, source.parameters.clone()).await

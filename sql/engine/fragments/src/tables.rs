@@ -1,6 +1,5 @@
 //! Describes the rows of a table at the home, and rebuilds exactly those rows on a worker.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
@@ -42,8 +41,7 @@ fn describe_part(part: &Part) -> Result<PartRows> {
 /// 55000 if the copy does not list one of the parts.
 pub(crate) fn restore_table(snapshot: &TenantSnapshot, rows: &TableRows) -> Result<Arc<TableSnapshot>> {
     let own = snapshot.tables.get(&TableId(rows.table)).ok_or_else(invalid_message)?;
-    let listed = own.parts.iter().map(|part| (part.meta.path.as_str(), part)).collect::<HashMap<_, _>>();
-    let restore = |rows: &PartRows| match listed.get(rows.path.as_str()) {
+    let restore = |rows: &PartRows| match own.parts.find(&rows.path) {
         Some(part) => restore_part(part, &rows.hidden),
         None => Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "a part is not listed there")),
     };
@@ -65,7 +63,7 @@ fn restore_part(own: &Arc<Part>, hidden: &Bytes) -> Result<Arc<Part>> {
 }
 
 pub(crate) fn replace_parts(mut table: TableSnapshot, parts: Vec<Arc<Part>>) -> Arc<TableSnapshot> {
-    table.parts = Arc::new(parts);
+    table.parts = parts.into();
     Arc::new(table)
 }
 

@@ -19,6 +19,7 @@ pub use sightline_storage::keys::index::FirstRows;
 use sightline_storage::keys::index::{Hits, Search};
 use sightline_storage::parts::Part;
 use sightline_storage::snapshot::TableSnapshot;
+use sightline_storage::table::PartMeta;
 
 use crate::bounds::{Bounds, compare_bound};
 use crate::index::{SCAN_ROWS_MAX, choose_lookups, count_rows_worth};
@@ -174,7 +175,9 @@ impl DirectScan<'_> {
     }
 
     fn select_parts(&self, bounds: Option<&Bounds<'_>>) -> Vec<&Arc<Part>> {
-        self.snapshot.parts.iter().filter(|part| self.may_match_part(part, bounds)).collect()
+        let mut parts = self.snapshot.parts.narrow(|meta| self.may_match_part(meta, bounds));
+        parts.retain(|part| part.rows() > 0 && self.may_match_part(&part.meta, bounds));
+        parts
     }
 
     /// None if `rows_max` rows or more are left, or if a column is not in memory.
@@ -240,10 +243,10 @@ impl DirectScan<'_> {
         Ok(RecordBatch::try_new_with_options(self.schema.clone(), columns, &options)?)
     }
 
-    fn may_match_part(&self, part: &Part, bounds: Option<&Bounds<'_>>) -> bool {
+    fn may_match_part(&self, part: &PartMeta, bounds: Option<&Bounds<'_>>) -> bool {
         let locate = |column: usize, value: &ScalarValue| {
             let id = self.snapshot.def.columns[self.projection[column]].id;
-            let stored = part.meta.columns.iter().find(|stats| stats.column == id);
+            let stored = part.columns.iter().find(|stats| stats.column == id);
             // The column may have had another type when the part was written.
             let pair = stored.and_then(|stats| stats.bounds.as_ref());
             match pair.filter(|pair| pair.data_type() == self.schema.field(column).data_type()) {
@@ -251,7 +254,7 @@ impl DirectScan<'_> {
                 None => (None, None),
             }
         };
-        part.rows() > 0 && bounds.is_none_or(|bounds| bounds.may_match(&locate))
+        bounds.is_none_or(|bounds| bounds.may_match(&locate))
     }
 
     fn select_hot<'h>(&self, hot: &'h [RecordBatch], bounds: Option<&Bounds<'_>>) -> Result<Vec<&'h RecordBatch>> {

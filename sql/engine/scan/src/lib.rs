@@ -69,8 +69,9 @@ use object_store::ObjectStore;
 use parquet::arrow::arrow_reader::RowSelection;
 use sightline_storage::column_cache::ColumnCache;
 use sightline_storage::keys::index::Indexes;
-use sightline_storage::parts::Part;
+use sightline_storage::parts::{Part, PartTotals};
 use sightline_storage::snapshot::TableSnapshot;
+use sightline_storage::table::PartMeta;
 use sightline_storage::table::{LiveMasks, PartStore};
 
 use self::adapter::StoredColumns;
@@ -265,18 +266,35 @@ fn wanted_columns(request: &Request<'_>) -> Vec<bool> {
     wanted
 }
 
-/// Parts that may hold rows for which the predicate is true. Some have none left, and are kept for the table's history only.
+/// Parts that may hold rows for which the predicate is true, or without one the first that fill the limit. Some have no rows left, and are
+/// kept for the table's history only.
 fn kept_parts(request: &Request<'_>, columns: &StoredColumns, pruner: Option<&Pruner>) -> Vec<Arc<Part>> {
-    let mut parts = request.snapshot.parts.iter().filter(|p| p.rows() > 0).cloned().collect::<Vec<_>>();
-    buckets::retain_matching(request, &mut parts);
-    let keep = match pruner {
-        Some(pruner) if !parts.is_empty() => pruner.prune(&PartZones::new(&request.snapshot.def, columns, &parts)),
-        _ => None,
-    };
-    match keep {
-        Some(keep) => parts.into_iter().zip(keep).filter(|(_, keep)| *keep).map(|(p, _)| p).collect(),
-        None => parts,
+    let prune = |metas: Vec<&PartMeta>| pruner?.prune(&PartZones::new(&request.snapshot.def, columns, metas));
+    let mut blocks = Vec::from_iter(request.snapshot.parts.blocks());
+    if blocks.len() > 1 && pruner.is_some() {
+        let keep = prune(blocks.iter().map(|block| block.summarize()).collect());
+        retain_marked(&mut blocks, keep);
     }
+    let mut needed = request.limit.filter(|_| request.predicate.is_none()).map_or(u64::MAX, |limit| limit as u64);
+    let is_needed = |part: &&Arc<Part>| {
+        let is_short = needed > 0;
+        needed = needed.saturating_sub(part.rows());
+        is_short
+    };
+    let filled = blocks.iter().flat_map(|block| block.parts()).filter(|part| part.rows() > 0);
+    let mut parts = filled.take_while(is_needed).cloned().collect::<Vec<_>>();
+    buckets::retain_matching(request, &mut parts);
+    if !parts.is_empty() && pruner.is_some() {
+        let keep = prune(parts.iter().map(|part| &*part.meta).collect());
+        retain_marked(&mut parts, keep);
+    }
+    parts
+}
+
+/// Without marks it retains all.
+fn retain_marked<T>(items: &mut Vec<T>, marks: Option<Vec<bool>>) {
+    let mut marks = marks.into_iter().flatten();
+    items.retain(|_| marks.next().unwrap_or(true));
 }
 
 /// Files of a scan and what is known of their rows.
@@ -333,7 +351,7 @@ impl<'a> Scan<'a> {
         let summaries = Summaries::of_run(&run, self.wanted, texts)?;
         let statistics = summaries.clone().into_statistics(&self.width);
         self.summaries.merge(&summaries);
-        let cost = hot_cost(run.rows() as u64, &self.request.snapshot.parts, &self.width);
+        let cost = hot_cost(run.rows() as u64, self.request.snapshot.parts.totals(), &self.width);
         let table = &self.request.snapshot.def.id;
         let file = PartitionedFile::new(format!("hot/{table}/{}", self.files.len()), cost)
             .with_statistics(Arc::new(statistics))
@@ -360,12 +378,10 @@ fn access_plan(live: &LiveMasks) -> ParquetAccessPlan {
 
 /// What reading hot rows costs, in bytes of Parquet that could be decoded meanwhile. Files are dealt out to partitions by
 /// size: with bytes in memory one partition would get all the Parquet. Never 0, as an empty file would be left out.
-fn hot_cost(rows: u64, parts: &[Arc<Part>], width: &RowWidth) -> u64 {
-    let cold_rows = parts.iter().map(|p| p.meta.rows).sum::<u64>();
-    let cold_bytes = parts.iter().map(|p| p.meta.size).sum::<u64>();
-    let bytes = match cold_rows {
+fn hot_cost(rows: u64, cold: PartTotals, width: &RowWidth) -> u64 {
+    let bytes = match cold.stored_rows {
         0 => rows * width.bytes() / COMPRESSION,
-        _ => (u128::from(rows) * u128::from(cold_bytes) / u128::from(cold_rows)) as u64,
+        _ => (u128::from(rows) * u128::from(cold.bytes) / u128::from(cold.stored_rows)) as u64,
     };
     (bytes / HOT_SPEEDUP).max(1)
 }

@@ -37,7 +37,7 @@ impl Place {
             let own = row.own.min().map(|n| Place::of_own(snapshot, n));
             return own.or(row.hot.min().map(|n| (HOT, n.cast_signed())));
         };
-        let part = snapshot.parts.iter().position(|p| p.meta.path == *path)?;
+        let part = snapshot.parts.find_position(path)?;
         Some((i64::try_from(part).ok()?, positions.min()?.into()))
     }
 
@@ -74,7 +74,7 @@ pub(crate) fn table_schema(with_places: &SchemaRef) -> TableSchema {
 
 /// The first hidden column of a part's rows.
 pub(crate) fn of_part(snapshot: &TableSnapshot, part: &Part) -> Vec<ScalarValue> {
-    let number = snapshot.parts.iter().position(|p| p.meta.path == part.meta.path);
+    let number = snapshot.parts.find_position(&part.meta.path);
     vec![ScalarValue::Int64(number.and_then(|n| i64::try_from(n).ok()))]
 }
 

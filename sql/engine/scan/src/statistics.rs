@@ -1,6 +1,7 @@
 //! Statistics of a scan from the manifest and from hot chunks: exact wherever they are, so that `count(*)`, `min` and
 //! `max` are answered without reading a row, and for pruning parts.
 
+use std::cmp::Ordering;
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -49,8 +50,8 @@ impl RowWidth {
 struct Summary {
     nulls: u64,
     bounds: Zone,
-    /// Whether the bounds are values of the column.
-    exact: bool,
+    /// Whether the lower and the upper bound are values of the column.
+    exact: [bool; 2],
     /// Whether so many are NULL, and not fewer.
     whole: bool,
 }
@@ -73,7 +74,7 @@ impl Summaries {
         let summary = |(column, wanted): (&ColumnDef, &bool)| {
             let mut summary = wanted.then(|| Summary::of_part(column, columns, &part.meta))?;
             // The bounds, and what is NULL, may be of rows that are deleted.
-            summary.exact &= part.deletion.is_none();
+            summary.exact = summary.exact.map(|exact| exact && part.deletion.is_none());
             summary.whole &= part.deletion.is_none();
             Some(summary)
         };
@@ -126,13 +127,13 @@ impl Summaries {
 }
 
 impl Summary {
-    const NONE: Summary = Summary { nulls: 0, bounds: Zone::Empty, exact: true, whole: true };
+    const NONE: Summary = Summary { nulls: 0, bounds: Zone::Empty, exact: [true; 2], whole: true };
 
     fn of_part(column: &ColumnDef, columns: &StoredColumns, part: &PartMeta) -> Summary {
         let Some(stats) = part.columns.iter().find(|s| s.column == column.id) else {
             return match columns.missing(column) {
                 Some(value) if !value.is_null() => Summary::constant(value),
-                _ => Summary { nulls: part.rows, bounds: Zone::Empty, exact: true, whole: true },
+                _ => Summary { nulls: part.rows, ..Summary::NONE },
             };
         };
         let bounds = match part_bounds(stats, &column.ty.arrow()) {
@@ -140,14 +141,14 @@ impl Summary {
             None if stats.nulls == part.rows => Zone::Empty,
             None => Zone::Unknown,
         };
-        Summary { nulls: stats.nulls, bounds, exact: stats.exact, whole: true }
+        Summary { nulls: stats.nulls, bounds, exact: [stats.exact; 2], whole: true }
     }
 
     fn constant(value: &ScalarValue) -> Summary {
         if !has_order(&value.data_type()) {
-            return Summary { nulls: 0, bounds: Zone::Unknown, exact: true, whole: true };
+            return Summary { bounds: Zone::Unknown, ..Summary::NONE };
         }
-        Summary { nulls: 0, bounds: Zone::Values { min: value.clone(), max: value.clone() }, exact: true, whole: true }
+        Summary { bounds: Zone::Values { min: value.clone(), max: value.clone() }, ..Summary::NONE }
     }
 
     fn of_run(run: &HotRun, position: usize, texts: bool) -> Result<Summary> {
@@ -160,40 +161,43 @@ impl Summary {
             return Ok(summary);
         }
         for zone in run.zones.zones(arrays)? {
-            summary.add_bounds(&zone);
+            summary.add_bounds(&zone, [true; 2]);
         }
         Ok(summary)
     }
 
     fn merge(&mut self, other: &Summary) {
         self.nulls += other.nulls;
-        self.exact &= other.exact;
         self.whole &= other.whole;
-        self.add_bounds(&other.bounds);
+        self.add_bounds(&other.bounds, other.exact);
     }
 
-    fn add_bounds(&mut self, other: &Zone) {
+    /// A bound is exact if the rows that give it say so: a deletion elsewhere cannot have removed that value.
+    fn add_bounds(&mut self, other: &Zone, exact: [bool; 2]) {
         match (&mut self.bounds, other) {
             (_, Zone::Empty) | (Zone::Unknown, _) => {}
             (mine, Zone::Unknown) => *mine = Zone::Unknown,
-            (mine @ Zone::Empty, other) => *mine = other.clone(),
+            (mine @ Zone::Empty, other) => (*mine, self.exact) = (other.clone(), exact),
             (Zone::Values { min, max }, Zone::Values { min: other_min, max: other_max }) => {
-                if (*other_min).partial_cmp(min).is_some_and(|o| o.is_lt()) {
-                    *min = other_min.clone();
-                }
-                if (*other_max).partial_cmp(max).is_some_and(|o| o.is_gt()) {
-                    *max = other_max.clone();
+                let ends = [(min, other_min, Ordering::Less), (max, other_max, Ordering::Greater)];
+                for (end, (mine, other, beyond)) in ends.into_iter().enumerate() {
+                    match other.partial_cmp(mine) {
+                        Some(order) if order == beyond => (*mine, self.exact[end]) = (other.clone(), exact[end]),
+                        Some(Ordering::Equal) => self.exact[end] |= exact[end],
+                        Some(_) => {}
+                        None => self.exact[end] = false,
+                    }
                 }
             }
         }
     }
 
     fn into_statistics(self, bytes: usize) -> ColumnStatistics {
-        let bound = |value: ScalarValue| {
-            if self.exact && !is_zero(&value) { Precision::Exact(value) } else { Precision::Inexact(value) }
+        let bound = |value: ScalarValue, is_exact: bool| {
+            if is_exact && !is_zero(&value) { Precision::Exact(value) } else { Precision::Inexact(value) }
         };
         let (min_value, max_value) = match self.bounds {
-            Zone::Values { min, max } => (bound(min), bound(max)),
+            Zone::Values { min, max } => (bound(min, self.exact[0]), bound(max, self.exact[1])),
             Zone::Empty | Zone::Unknown => (Precision::Absent, Precision::Absent),
         };
         ColumnStatistics {
@@ -236,21 +240,21 @@ fn keeps_order(from: &DataType, to: &DataType) -> bool {
     (number(from) && number(to)) || (text(from) && text(to))
 }
 
-/// The parts of a table as containers to prune.
+/// Parts, or the summaries of blocks of them, as containers to prune.
 pub(crate) struct PartZones<'a> {
     def: &'a TableDef,
     columns: &'a StoredColumns,
-    parts: &'a [Arc<Part>],
+    parts: Vec<&'a PartMeta>,
 }
 
 impl<'a> PartZones<'a> {
-    pub(crate) fn new(def: &'a TableDef, columns: &'a StoredColumns, parts: &'a [Arc<Part>]) -> PartZones<'a> {
+    pub(crate) fn new(def: &'a TableDef, columns: &'a StoredColumns, parts: Vec<&'a PartMeta>) -> PartZones<'a> {
         PartZones { def, columns, parts }
     }
 
     fn summaries(&self, column: &Column) -> Option<(&ColumnDef, Vec<Summary>)> {
         let column = self.def.column(column.name())?;
-        Some((column, self.parts.iter().map(|p| Summary::of_part(column, self.columns, &p.meta)).collect()))
+        Some((column, self.parts.iter().map(|p| Summary::of_part(column, self.columns, p)).collect()))
     }
 
     fn bounds(&self, column: &Column, bound: impl Fn(&Zone) -> Option<&ScalarValue>) -> Option<ArrayRef> {
@@ -278,7 +282,7 @@ impl PruningStatistics for PartZones<'_> {
     }
 
     fn row_counts(&self) -> Option<ArrayRef> {
-        Some(Arc::new(UInt64Array::from_iter_values(self.parts.iter().map(|p| p.meta.rows))))
+        Some(Arc::new(UInt64Array::from_iter_values(self.parts.iter().map(|p| p.rows))))
     }
 
     fn contained(&self, _column: &Column, _values: &HashSet<ScalarValue>) -> Option<BooleanArray> {

@@ -127,7 +127,7 @@ impl Table {
         // The bytes that a scan of a protected table reads, and its plan, would tell how many hidden rows have a value.
         !self.is_protected
             && !self.snapshot.def.indexes.is_empty()
-            && self.snapshot.parts.iter().any(|part| part.meta.rows > SCAN_ROWS_MAX)
+            && self.snapshot.parts.totals().largest_rows > SCAN_ROWS_MAX
     }
 
     /// The same rows, for a scan whose filter has these expressions.

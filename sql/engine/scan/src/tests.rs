@@ -128,7 +128,9 @@ impl Fixture {
         for part in &mut self.parts {
             let rows = part.meta.rows as usize;
             let gone = (0..rows).filter(|row| !live[first + row]).map(|row| row as u32).collect();
-            *part = Arc::new(part.without(&gone).unwrap());
+            if live[first..first + rows].contains(&false) {
+                *part = Arc::new(part.without(&gone).unwrap());
+            }
             first += rows;
         }
         BooleanArray::from(live)
@@ -368,6 +370,41 @@ async fn metadata_answer_count_min_and_max() {
     check(&fixture, &all, &from_metadata).await;
     let plan = explained(&context, "SELECT count(*), max(id) FROM t WHERE k = 1").await;
     assert!(plan.contains("DataSourceExec") && plan.contains("file_type=hybrid"), "{plan}");
+}
+
+/// Three parts, with the numbers 1 to 10, 11 to 20 and 21 to 30.
+async fn create_three_parts() -> (Fixture, RecordBatch) {
+    let mut fixture = Fixture::new(table(vec![column(1, "a", SqlType::Integer)]));
+    let all = fixture.batch(vec![Arc::new(Int32Array::from_iter_values(1..=30))]);
+    for first in [0, 10, 20] {
+        fixture.add_part(&all.slice(first, 10)).await;
+    }
+    (fixture, all)
+}
+
+#[tokio::test]
+async fn a_deletion_makes_only_the_bounds_of_its_part_inexact() {
+    for (deleted, reads) in [(0, [true, false]), (15, [false, false]), (29, [false, true])] {
+        let (mut fixture, all) = create_three_parts().await;
+        let live = fixture.delete(30, |row| row == deleted);
+        let queries = ["SELECT min(a) FROM t", "SELECT max(a) FROM t"];
+        for (sql, reads) in queries.into_iter().zip(reads) {
+            assert_eq!(explained(&fixture.context(2, false), sql).await.contains("DataSourceExec"), reads, "{sql}");
+        }
+        check(&fixture, &filter_record_batch(&all, &live).unwrap(), &queries).await;
+    }
+}
+
+#[tokio::test]
+async fn a_limit_without_a_filter_plans_only_the_parts_that_fill_it() {
+    let (mut fixture, all) = create_three_parts().await;
+    let live = fixture.delete(30, |row| row < 5);
+    for (limit, parts) in [("5", 1), ("6", 2), ("5 OFFSET 11", 3)] {
+        let plan = explained(&fixture.context(1, false), &format!("SELECT a FROM t LIMIT {limit}")).await;
+        assert!(plan.contains(&format!("parts={parts}/3")), "{plan}");
+    }
+    let queries = ["SELECT count(*) FROM (SELECT a FROM t LIMIT 6)", "SELECT a FROM t WHERE a % 30 = 0 LIMIT 1"];
+    check(&fixture, &filter_record_batch(&all, &live).unwrap(), &queries).await;
 }
 
 #[tokio::test]

@@ -13,6 +13,7 @@ use sightline_context::database::Database;
 use sightline_context::query::run_blocking;
 use sightline_storage::budget::{Hold, Holder};
 use sightline_storage::parts::Part;
+use sightline_storage::table::PartMeta;
 use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, Index, TableId, TenantId};
 use tokio::sync::OwnedMutexGuard;
@@ -101,7 +102,8 @@ pub(crate) async fn update_watermark(
         *watermark = Watermark { subject, ..Watermark::default() };
     }
     if watermark.next_row < stored.next_row() {
-        let parts = stored.parts.iter().filter(|part| Some(part.meta.last) > watermark.logged);
+        let is_new = |part: &PartMeta| Some(part.last) > watermark.logged;
+        let parts = stored.parts.narrow(is_new).into_iter().filter(|part| is_new(&part.meta));
         watermark.floor = watermark.floor.max(parts.map(|part| find_latest(part, time_id)).max());
         // No part is newer than the snapshot, so this yields hot rows only.
         let arrived = engine.arrived(stored, snapshot.logged(), watermark.next_row).await?;

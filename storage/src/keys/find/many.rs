@@ -57,8 +57,8 @@ impl Finder {
         for stored in rows.hot.iter().filter_map(|number| table.rows.find_row(number)) {
             pieces.push(columns.iter().map(|column| column_of(column, &stored)).collect::<Result<Vec<_>>>()?);
         }
-        for part in table.parts.iter() {
-            let Some(positions) = rows.parts.get(&part.meta.path) else { continue };
+        for (path, positions) in &rows.parts {
+            let Some(part) = table.parts.find(path) else { continue };
             for position in positions {
                 pieces.push(self.values(part, columns, position).await?);
             }
@@ -83,9 +83,9 @@ impl Finder {
             }
             Ok(())
         })?;
-        for part in table.parts.iter().filter(|part| part.rows() > 0) {
+        for part in search.list_parts(table, keys, &hashes) {
             tokio::task::coop::consume_budget().await;
-            if search.within(part, keys, &hashes)?.is_empty() {
+            if search.within(&part.meta, keys, &hashes)?.is_empty() {
                 continue;
             }
             let index = match part.kept().get(What::Keys(search.index)) {

@@ -47,7 +47,7 @@ impl RowSet {
         let parts = &snapshot.tables.get(&table)?.parts;
         let mut rows = rows.clone();
         rows.own.clear();
-        rows.parts.retain(|path, _| parts.binary_search_by(|part| part.meta.path.cmp(path)).is_ok());
+        rows.parts.retain(|path, _| parts.find(path).is_some());
         (!rows.is_empty()).then(|| RowSet { layout: hash_layout(snapshot, table), snapshot: snapshot.clone(), rows })
     }
 
@@ -86,10 +86,7 @@ impl RowSet {
 }
 
 fn hash_layout(snapshot: &TenantSnapshot, table: TableId) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    let parts = snapshot.tables.get(&table).into_iter().flat_map(|table| table.parts.iter());
-    parts.for_each(|part| part.meta.path.hash(&mut hasher));
-    hasher.finish()
+    snapshot.tables.get(&table).map_or(0, |table| table.parts.hash_paths())
 }
 
 /// Who wants rows and keys of a table, and how.

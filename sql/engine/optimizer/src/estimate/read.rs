@@ -4,7 +4,7 @@
 //! distinct values, and a scattered subset is stored. The positions depend only on the snapshot, so samples of several
 //! columns of one snapshot describe the same rows.
 
-use std::hash::{BuildHasher, Hash, Hasher};
+use std::hash::BuildHasher;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -57,15 +57,12 @@ enum Source {
 
 /// The number of rows, including those that are deleted but still stored in parts.
 pub(super) fn count_stored_rows(snapshot: &TableSnapshot) -> u64 {
-    snapshot.hot_rows() + snapshot.parts.iter().map(|part| part.meta.rows).sum::<u64>()
+    snapshot.hot_rows() + snapshot.parts.totals().stored_rows
 }
 
 /// A number that is equal for snapshots whose samples have the same rows.
 pub(super) fn hash_layout(snapshot: &TableSnapshot) -> u64 {
-    let mut hasher = RandomState::default().build_hasher();
-    (snapshot.next_row(), snapshot.hot_rows()).hash(&mut hasher);
-    snapshot.parts.iter().for_each(|part| part.meta.path.hash(&mut hasher));
-    hasher.finish()
+    RandomState::default().hash_one((snapshot.next_row(), snapshot.hot_rows(), snapshot.parts.hash_paths()))
 }
 
 /// Samples the column at `position`. Returns `None` for an empty table and for long values.
