@@ -1,4 +1,4 @@
-"""Compute nodes: how they come and go, what they cache, and what they leave behind. Their queries are in `cluster_fragments`."""
+"""Compute nodes: how they come and go, what they cache and leave behind. Their queries are in `cluster_fragments`."""
 
 import re
 import time
@@ -13,7 +13,9 @@ PARTS = 48
 EVENTS = f"""CREATE TABLE events (day int, who bigint, note text) PARTITION BY (day);
     INSERT INTO events SELECT n % {PARTS}, n / 3, md5(n::text) FROM generate_series(1, 150000) n"""
 TOTAL = "SELECT count(*), sum(who), max(note) FROM events"
-SHUFFLE = "SELECT count(*), max(n) FROM (SELECT who, array_agg(note) a, count(*) n FROM events GROUP BY 1) g WHERE a <> '{}'"
+SHUFFLE = (
+    "SELECT count(*), max(n) FROM (SELECT who, array_agg(note) a, count(*) n FROM events GROUP BY 1) g WHERE a <> '{}'"
+)
 LISTED = "SELECT node_id, reachable, problem FROM sys.nodes WHERE state = 'compute' ORDER BY 1"
 
 
@@ -48,7 +50,9 @@ class ComputeTest(ClusterTest):
         """Returns the result of a query in which the node has taken part."""
         served, retried = node.metric("sightline_fragments_served_total"), self.count_retries()
         result = db.run(sql)
-        self.assertEqual((node.metric("sightline_fragments_served_total") > served, self.count_retries()), (True, retried), sql)
+        self.assertEqual(
+            (node.metric("sightline_fragments_served_total") > served, self.count_retries()), (True, retried), sql
+        )
         return result
 
     def count_retries(self):
@@ -214,7 +218,9 @@ class Caching(ComputeTest):
         db, nodes = self.connect(), [cluster.add_compute_node() for _ in range(3)]
         self.wait_used(db, nodes)
         blocks, misses = [self.list_blocks(node) for node in nodes], self.count_misses()
-        self.assertEqual(([len(each) for each in blocks], len(set().union(*blocks))), ([PARTS // 4] * 3, 3 * PARTS // 4))
+        self.assertEqual(
+            ([len(each) for each in blocks], len(set().union(*blocks))), ([PARTS // 4] * 3, 3 * PARTS // 4)
+        )
         self.assertEqual((db.run(TOTAL), self.count_misses()), (self.expected[TOTAL], misses))
 
         self.wait_used(db, [*nodes, cluster.add_compute_node()])
@@ -279,6 +285,9 @@ class Rules(ComputeTest):
         self.wait_used(owner, [node], "SELECT sum(n) FROM t")
         ann = self.connect(tenant, user="ann")
         self.assertEqual(self.run_on(node, ann, "SELECT count(*), min(note), max(note) FROM t"), "100|sec|sec")
+        owner.run("CREATE MATERIALIZED VIEW v AS SELECT 'secret' AS note FROM generate_series(1, 9)")
+        owner.run("GRANT SELECT ON v TO ann; ALTER TABLE v ALTER note SET MASKING POLICY hide")
+        self.assertEqual(self.run_on(node, ann, "SELECT max(note) FROM v"), "sec")
 
         owner.run("CREATE TABLE u AS SELECT n FROM t; CREATE ROLE bob LOGIN IN ROLE pg_read_all_data")
         scanned = 8 * 3000
@@ -345,7 +354,9 @@ class Balance(ComputeTest):
         work, plan = {}, db.run(f"EXPLAIN ANALYZE {sql}")
         self.assertNotIn("ran again", plan)
         for node, *counts in re.findall(r"node (\d+)(?:: (\d+) rows)? \(returned (\d+) rows, (\d+) bytes", plan):
-            work[int(node)] = [old + int(new or 0) for old, new in zip(work.get(int(node), [0] * 3), counts, strict=True)]
+            work[int(node)] = [
+                old + int(new or 0) for old, new in zip(work.get(int(node), [0] * 3), counts, strict=True)
+            ]
         return work
 
     def test_work_is_even_on_four_and_eight_nodes(self):

@@ -235,6 +235,14 @@ class WorkerRules(FragmentRules):
             db.run("SELECT count(*) FROM spenders"), db.run("SELECT count(*) FROM viewed WHERE total > 900")
         )
 
+    def test_no_worker_is_asked_to_plan_the_internal_query_of_a_change(self):
+        self.db.run("CREATE TABLE targets AS SELECT generate_series(0, 9) AS id, '' AS tag")
+        retried = self.count_shares()[1]
+        self.db.run("""UPDATE targets SET tag = s.note || '!'
+            FROM (SELECT shop, max(note || shop) AS note FROM sales GROUP BY 1) s WHERE id = shop""")
+        self.assertEqual(self.count_shares()[1], retried)
+        self.assertEqual(self.db.run("SELECT tag FROM targets WHERE id = 2"), "a note of some length 92!")
+
     def test_a_transaction_sees_its_own_rows(self):
         self.db.run("BEGIN")
         self.db.run("UPDATE sales SET price = price + 1 WHERE id % 3 = 0")

@@ -77,7 +77,9 @@ class FilesTest(unittest.TestCase):
         self.assertNotIn("Deployment/db-sightline-compute", render_chart())
         settings = {"parts_url": "s3://bucket"}
         objects = render_chart(settings=settings, compute={"enabled": True, "settings": {"threads": 1000000}})
-        spec, scaler = (objects[f"{kind}/db-sightline-compute"]["spec"] for kind in ("Deployment", "HorizontalPodAutoscaler"))
+        spec, scaler = (
+            objects[f"{kind}/db-sightline-compute"]["spec"] for kind in ("Deployment", "HorizontalPodAutoscaler")
+        )
         self.assertEqual((scaler["scaleTargetRef"]["name"], spec.get("replicas")), ("db-sightline-compute", None))
         (container,) = spec["template"]["spec"]["containers"]
         self.assertIn("cpu", container["resources"]["requests"])

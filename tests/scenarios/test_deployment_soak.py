@@ -179,7 +179,9 @@ class ContainersTest(ClusterTest):
         cluster.run("CREATE TABLE IF NOT EXISTS t AS SELECT generate_series(1, 1000) n")
         cluster.run("OPTIMIZE TABLE t")
         query = "SET distributed_queries = force; SELECT sum(n) FROM t"
-        wait_until(lambda: cluster.run(query) is not None and node.metric("sightline_part_cache_bytes"), "a cached part")
+        wait_until(
+            lambda: cluster.run(query) is not None and node.metric("sightline_part_cache_bytes"), "a cached part"
+        )
         self.assertEqual(node.metric("sightline_part_cache_max_bytes"), 10 << 30)
         node.terminate()
 

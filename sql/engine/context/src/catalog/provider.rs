@@ -72,6 +72,8 @@ impl TableProvider for SystemTable {
 /// False for a materialized view WITH NO DATA.
 pub fn is_populated(ctx: &QueryContext, table: &TableDef) -> bool {
     table.kind != TableKind::MaterializedView
+        // A compute node has no records, and plans only what the home has planned.
+        || ctx.database.engine.copies().is_some()
         || ctx.snapshot.records.get(&RecordKey::first(RecordKind::State, ObjectId(table.id.0))).is_some()
 }
 
