@@ -168,26 +168,28 @@ show_stages() {
         ((SECONDS < deadline)) || die "the query does not run on $1 nodes"
         sleep 0.2
     done
-    grep -o 'StageExec: .*\]' <<<"$plan" | sed 's/StageExec: //; s/, tasks=\[/\n    /; s/; /\n    /g; s/\].*$//'
+    grep -o 'StageExec: .*\]' <<<"$plan" | sed 's/StageExec: //; s/, tasks=\[/\n    /; s/; /\n    /g; s/)\].*$/)/'
 }
 
 add_compute_node() {
-    local expected sessions='SELECT pages, count(*) AS visitors
-FROM (SELECT visitor, count(DISTINCT page) AS pages FROM visits GROUP BY visitor) v GROUP BY pages ORDER BY pages'
+    local expected steps='SELECT page, next_page, count(*) AS visits
+FROM (SELECT page, lead(page) OVER (PARTITION BY visitor ORDER BY id) AS next_page FROM visits) v
+GROUP BY 1, 2 ORDER BY 3 DESC, 1, 2 LIMIT 5'
     say 'a large table, and a compute node that joins while the load continues'
-    sql -e -c "CREATE TABLE visits AS SELECT n / 3 AS visitor, '/page/' || n * n % 7 AS page FROM generate_series(1::bigint, 4000000) n"
-    expected=$(sql -At -c 'SET distributed_queries = off' -c "$sessions")
+    sql -e -c "CREATE TABLE visits AS SELECT n AS id, n / 3 AS visitor, '/page/' || n * n % 7 AS page
+FROM generate_series(1::bigint, 4000000) n"
+    expected=$(sql -At -c 'SET distributed_queries = off' -c "$steps")
     start_node 4 --compute --join 127.0.10.1:17433
     wait_for 'the compute node' "SELECT count(*) = 1 FROM sys.nodes WHERE state = 'compute' AND problem IS NULL"
     show_nodes
     say 'a query runs in stages on all four nodes'
-    sql -e -c "$sessions"
-    show_stages 4 "$sessions"
-    [[ $(query "$sessions") == "$expected" ]] || die 'four nodes give another result than one'
+    sql -e -c "$steps"
+    show_stages 4 "$steps"
+    [[ $(query "$steps") == "$expected" ]] || die 'four nodes give another result than one'
     say 'kill -9 of the compute node'
     kill -KILL "${pids[4]}"
     wait "${pids[4]}" 2>/dev/null || true
-    [[ $(query "$sessions") == "$expected" ]] || die 'the query gives another result without the compute node'
+    [[ $(query "$steps") == "$expected" ]] || die 'the query gives another result without the compute node'
     echo 'The query gives the same result as on one node, with the compute node and without it.'
 }
 
