@@ -15,6 +15,7 @@
 //! | `checksums/` | the checksums of parts that have none of their own (`integrity/cache.rs`) |
 //! | `damaged/` | copies of parts that were replaced (`integrity/quarantine.rs`) |
 //! | `CLUSTER` | in a cluster: its id and this node's (`cluster/identity.rs`) |
+//! | `COMPUTE` | empty; a compute node has used the directory, so it does not join as a member |
 //! | `snapshots/` | in a cluster: snapshots that are being received or installed |
 //! | `RESET_PASSWORD` | a request of `sightline reset-password`, until the server has stored it |
 //! | `tls/` | the certificate that the server made for itself, if it was given none |
@@ -61,9 +62,11 @@ pub(crate) const FORMAT_CONSTRAINTS: u32 = 14;
 pub(crate) const FORMAT_SHREDDING: u32 = 15;
 const FORMAT_VERSION: u32 = FORMAT_SHREDDING;
 const FORMAT_NAME: &str = "sightline data directory, format";
+pub(crate) const COMPUTE_MARKER: &str = "COMPUTE";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
-const OURS: [&str; 20] = [
+const OURS: [&str; 21] = [
     "LOCK",
+    COMPUTE_MARKER,
     "FORMAT.new",
     "PARTS",
     "PARTS.new",

@@ -84,7 +84,7 @@ class Lifecycle(ComputeTest):
 
         first.terminate()
         self.assertEqual(db.run(LISTED), f"{second.id}|t|")
-        self.assertEqual([file.name for file in first.data.rglob("*") if file.is_file()], ["LOCK"])
+        self.assertEqual({file.name for file in first.data.rglob("*") if file.is_file()}, {"COMPUTE", "LOCK"})
         second.kill()
         self.assertEqual(db.run(TOTAL), self.expected[TOTAL])
         wait_until(lambda: db.run(LISTED) == f"{second.id}|f|the node does not respond", "the loss to show")
@@ -200,6 +200,11 @@ class Lifecycle(ComputeTest):
         twin.start()
         self.assertIn(b"another compute node answers", twin.http("/ready")[1])
         self.assertEqual(cluster.run(LISTED), f"{first.id}|t|")
+
+        first.terminate()
+        forgetful = cluster.new_node()
+        forgetful.data = first.data
+        self.assertIn("belongs to a compute node", forgetful.start_refused())
 
         (member,), node = cluster.nodes, cluster.new_node(kind=ComputeNode)
         member.terminate()

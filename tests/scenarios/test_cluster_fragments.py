@@ -403,7 +403,8 @@ class WorkerRules(FragmentRules):
     def test_a_frozen_worker_is_given_up(self):
         self.worker.pause()
         self.addCleanup(self.worker.resume)
-        self.assertIn(f"ran again: lost the connection to node {self.worker.id}", self.explain(f"ANALYZE {BY_CITY}"))
+        retry = rf"ran again: lost the connection to node {self.worker.id}.*; then on (the home alone|nodes \d+, \d+)\)"
+        self.assertRegex(self.explain(f"ANALYZE {BY_CITY}"), retry)
 
     @slow
     def test_a_busy_worker_declines(self):

@@ -77,9 +77,15 @@ impl Greeting {
             )));
         }
         if other.parts_url != self.parts_url {
+            let hint = match other.parts_url.is_empty() || self.parts_url.is_empty() {
+                true => {
+                    "Give all nodes of a cluster the same parts_url. One without a bucket cannot use compute nodes."
+                }
+                false => "Give all nodes of a cluster the same parts_url.",
+            };
             return Err(Error::new(REJECTED, format!("the nodes at {there} and {here} differ in parts_url"))
                 .detail(format!("Their settings are \"{}\" and \"{}\".", other.parts_url, self.parts_url))
-                .hint("Give all nodes of a cluster the same parts_url."));
+                .hint(hint));
         }
         Ok(other)
     }

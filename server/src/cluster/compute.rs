@@ -89,6 +89,7 @@ impl ComputeNode {
         let config = own.add_stored(&sightline_config::read_values(&meta, &secret_key));
         update_log_level(&own, &config);
         let (options, clock) = (engine_options(&config, &[]), test_overrides::clock());
+        info!("opening the bucket");
         let engine = Engine::open_compute(options, scratch, peer.identity(), meta, clock).await?;
         let database = open_database(&engine, &config, allow_connections(&config), secret_key)?;
         network.install(&database);

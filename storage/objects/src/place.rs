@@ -182,9 +182,9 @@ async fn claim(bucket: &Bucket, id: &str, must_exist: bool) -> Result<()> {
         }
         let refuse = |message: String| Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         if must_exist {
-            return refuse(format!(
-                "{url} does not hold the parts of this data directory: there is no object {MARKER}"
-            ));
+            let message = format!("{url} does not hold the parts of this data directory: there is no object {MARKER}");
+            let hint = format!("It was looked for at {}. Check s3_endpoint and parts_url.", describe_server(bucket));
+            return refuse(message).map_err(|error: Error| error.hint(hint));
         }
         if any {
             return refuse(format!("{url} holds parts, and no object {MARKER} tells whose they are"));
@@ -210,9 +210,13 @@ fn foreign(bucket: &Bucket) -> Error {
         .hint("Give each data directory a prefix of its own in parts_url.")
 }
 
+fn describe_server(bucket: &Bucket) -> String {
+    bucket.options.endpoint.clone().unwrap_or_else(|| format!("Amazon S3, region {}", bucket.options.region))
+}
+
 /// Why a start cannot use the bucket.
 pub(super) fn unusable(bucket: &Bucket, e: &object_store::Error) -> Error {
-    let at = bucket.options.endpoint.clone().unwrap_or_else(|| format!("Amazon S3, region {}", bucket.options.region));
+    let at = describe_server(bucket);
     let Some(fault) = Fault::of(e) else {
         return Error::new(SqlState::IO_ERROR, format!("cannot use {} at {at}: {e}", bucket.url));
     };

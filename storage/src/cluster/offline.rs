@@ -86,6 +86,10 @@ impl Joining {
         let directory = Directory::open(path)?;
         let token = match Identity::read(&directory.path)? {
             Some(identity) if !identity.has_joined() => identity.token,
+            None if directory.fresh && directory.path.join(crate::directory::COMPUTE_MARKER).exists() => {
+                let message = format!("data directory \"{}\" belongs to a compute node", path.display());
+                return Err(refusal(message).hint("Add --compute, or join as a member with another directory."));
+            }
             None if directory.fresh => {
                 let identity = Identity { cluster: String::new(), node: NodeId(0), token: new_token() };
                 identity.write(&directory.path)?;

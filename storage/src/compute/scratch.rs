@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::cluster::Identity;
-use crate::directory::Directory;
+use crate::directory::{COMPUTE_MARKER, Directory};
 use crate::error::{Error, Result, SqlState};
 
 /// A locked directory without data.
@@ -25,6 +25,7 @@ impl Scratch {
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                 .hint("Name an empty or a new directory with --data-dir."));
         }
+        std::fs::write(directory.path.join(COMPUTE_MARKER), "")?;
         Ok(Scratch { temporary: directory.temporary()?, directory })
     }
 

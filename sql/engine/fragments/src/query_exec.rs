@@ -38,7 +38,7 @@ pub(crate) struct DistributedQueryExec {
     first: Arc<Attempt>,
     /// Of the first attempt: the home's own plan, and then its task of each stage.
     plans: Vec<Plan>,
-    /// Why the query has run again.
+    /// Why the query has run again, and where.
     retries: Arc<Mutex<Vec<String>>>,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
@@ -63,7 +63,6 @@ impl DistributedQueryExec {
             ctx.limits.check().map_err(to_datafusion)?;
             tracing::debug!(code = %cause.code(), "a distributed query runs again");
             Fragments::of(&ctx.database).retried.fetch_add(attempt.requests.len() as u64, Ordering::Relaxed);
-            self.retries.lock().push(cause.message().to_owned());
             let failed = attempt.failed.lock().clone();
             excluded.extend(&failed);
             if !failed.is_empty()
@@ -72,6 +71,10 @@ impl DistributedQueryExec {
                 let plans = plans.into_iter().map(|plan| make_interruptible(ctx, plan)).collect::<Result<_>>()?;
                 next = Some((Arc::new(attempt), plans));
             }
+            let place = next.as_ref().map_or("the home alone".to_owned(), |(attempt, _)| {
+                format!("nodes {}", attempt.nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+            });
+            self.retries.lock().push(format!("{}; then on {place}", cause.message()));
         }
         let plan = self.query.plan_locally().await.map_err(to_datafusion)?;
         Ok(execute_stream(make_interruptible(ctx, plan)?, context)?.boxed())
