@@ -37,6 +37,7 @@ impl Database {
     pub fn new(engine: Arc<Engine>, options: DatabaseOptions) -> Result<Arc<Database>> {
         crate::install_features();
         let state = SharedState::new(engine, options)?;
+        sightline_fragments::share_maintenance(&state);
         Ok(Arc::new(Database { plan: state.share_extension(), state }))
     }
 

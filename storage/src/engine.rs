@@ -4,6 +4,7 @@ mod arrived;
 mod cluster;
 mod compute;
 mod history;
+mod leases;
 mod oids;
 
 use std::collections::HashSet;

@@ -7,6 +7,7 @@ import http.server
 import re
 import threading
 import uuid
+from contextlib import contextmanager
 from urllib.parse import parse_qsl, unquote, urlsplit
 from xml.sax.saxutils import escape, unescape
 
@@ -17,6 +18,10 @@ def xml(root, items):
     return 200, f"<{root}>{''.join(items)}</{root}>".encode(), {}
 
 
+def refuse(*_):
+    return 403, b"<Error><Code>AccessDenied</Code></Error>", {}
+
+
 class Bucket:
     """`objects` maps keys to bytes and `uploads` ids to (key, pieces). `written` and `deleted` list keys in order."""
 
@@ -24,6 +29,8 @@ class Bucket:
         self.objects, self.uploads, self.written, self.deleted = {}, {}, [], []
         # Held by each request, so a test can stall them.
         self.lock = threading.Lock()
+        # The access keys that may not write, and the parts whose writes `hold_writes` delays.
+        self.readers, self.held, self._hold = set(), [], None
         bucket, lock = self, self.lock
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -35,8 +42,12 @@ class Bucket:
                 url = urlsplit(self.path)
                 key = unquote(url.path).removeprefix(f"/{NAME}").lstrip("/")
                 query = dict(parse_qsl(url.query, keep_blank_values=True))
+                serve = bucket._serve_upload if {"uploads", "uploadId"} & set(query) else bucket._serve_object
+                if self.command == "PUT":
+                    bucket._delay_write(key)
+                    if any(f"Credential={reader}/" in self.headers["Authorization"] for reader in bucket.readers):
+                        serve = refuse
                 with lock:
-                    serve = bucket._serve_upload if {"uploads", "uploadId"} & set(query) else bucket._serve_object
                     status, body, headers = serve(self.command, key, query, self.headers, body)
                 self.send_response(status)
                 fixed = {"Content-Length": len(body), "ETag": '"1"', "Last-Modified": "Thu, 01 Jan 2026 00:00:00 GMT"}
@@ -61,6 +72,20 @@ class Bucket:
             "s3_secret_key": "test",
         }
 
+    @contextmanager
+    def hold_writes(self, after=0):
+        """Delays the writes of parts, after so many, until the block ends."""
+        self.held, self._hold = [], (threading.Semaphore(after), released := threading.Event())
+        try:
+            yield
+        finally:
+            released.set()
+
+    def _delay_write(self, key):
+        if self._hold and key.endswith(".parquet") and not self._hold[0].acquire(blocking=False):
+            self.held.append(key)
+            self._hold[1].wait()
+
     def _serve_object(self, method, key, query, headers, body):
         if "list-type" in query:
             found = sorted(item for item in self.objects.copy().items() if item[0].startswith(query.get("prefix", "")))
@@ -80,10 +105,12 @@ class Bucket:
             return 200, b"", {}
         if (data := self.objects.get(key)) is None:
             return 404, b"<Error><Code>NoSuchKey</Code></Error>", {}
+        # Only the tags of files to load change with their content.
+        tag = f'"{hash(data)}"' if key.startswith("in/") else '"1"'
         if wanted := re.fullmatch(r"bytes=(\d+)-(\d+)", headers.get("Range", "")):
             first, last = int(wanted[1]), min(int(wanted[2]), len(data) - 1)
-            return 206, data[first : last + 1], {"Content-Range": f"bytes {first}-{last}/{len(data)}"}
-        return 200, data, {}
+            return 206, data[first : last + 1], {"Content-Range": f"bytes {first}-{last}/{len(data)}", "ETag": tag}
+        return 200, data, {"ETag": tag}
 
     def _serve_upload(self, method, key, query, _, body):
         if method == "GET":

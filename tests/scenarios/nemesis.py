@@ -2,7 +2,7 @@
 
     unshare --net --mount python nemesis.py SECONDS [bucket] [spread] [disks]
 
-With `bucket` the cluster also has two compute nodes, which have faults of their own.
+With `bucket` the cluster also has two compute nodes, which have faults of their own, and all nodes load files.
 With `disks` each node has a file system in memory, which gets full.
 With `spread` the cluster has five nodes, and replaces a lost one so soon that groups move during the faults.
 SIGHTLINE_TEST_SEED repeats the order of the faults, but not their timing. SIGHTLINE_TEST_FAULTS selects some by name.
@@ -226,13 +226,14 @@ def main(seconds, with_bucket, spread, with_disks):
     seed, faults = choose_seed(), os.environ.get("SIGHTLINE_TEST_FAULTS", "").split() or every_fault
     print(f"SIGHTLINE_TEST_SEED={seed}", flush=True)
     network = Namespaces()
-    settings = SETTINGS | (Bucket(CLIENTS).settings if with_bucket else {})
+    bucket = Bucket(CLIENTS) if with_bucket else None
+    settings = SETTINGS | (bucket.settings | {"s3_files": "s3://parts/in"} if bucket else {})
     settings |= {"size": 5, "cluster_replace_after": "2s"} if spread else {}
     kind = ClusterOnDisks if with_disks else Cluster
     with closing(network), kind(network=network, optimised=True, trust_remote="true", **settings) as cluster:
         for _ in range(2 * with_bucket):
             cluster.add_compute_node()
-        with Workload(cluster, seed) as workload:
+        with Workload(cluster, seed, bucket=bucket) as workload:
             nemesis, order, deadline = Nemesis(cluster, workload, seed, hold=5), [], time.monotonic() + seconds
             shuffler = random.Random(seed)
             while time.monotonic() < deadline:
@@ -241,6 +242,8 @@ def main(seconds, with_bucket, spread, with_disks):
         for node in cluster.nodes:
             cluster.move_all_groups(node)
             workload.check()
+        if bucket:
+            workload.check_files()
         print(workload.summarize())
 
 

@@ -98,7 +98,7 @@ class Lifecycle(ComputeTest):
         self.load_events()
         node, db = cluster.add_compute_node(), self.connect()
         self.wait_used(db, [node])
-        # More than the home holds back, so the query cannot run again.
+        # More than the home holds back, so the node must wait for the client.
         db.send("SELECT who || repeat('x', 400) FROM events")
         wait_until(lambda: node.metric("sightline_fragments_running") == 1, "the running query")
         node.process.terminate()
@@ -161,7 +161,8 @@ class Lifecycle(ComputeTest):
         member.terminate()
         node.launch()
         wait_until(lambda: "waiting for the cluster" in node.output(), "a warning")
-        self.assertEqual((node.http("/health")[0], node.http("/ready")[0]), (200, 503))
+        self.assertEqual(node.http("/health")[0], 200)
+        self.assertEqual(node.http("/ready")[:2], (503, b"starting: waiting for the cluster\n"))
         member.start()
         node.wait_ready()
 

@@ -3,6 +3,7 @@
 import re
 import socket
 import unittest
+from collections import Counter
 
 from bucket import Bucket
 from cluster import Cluster, ClusterTest, ServerError, wait_until
@@ -166,10 +167,10 @@ class WorkerRules(FragmentRules):
         self.assertEqual(caught.exception.sqlstate, sqlstate, caught.exception)
         return str(caught.exception)
 
-    def start_streaming(self):
+    def start_streaming(self, sql=LARGE):
         """Returns a connection that has the worker's first rows waiting, and reads none."""
         db = self.connect("force")
-        db.send(LARGE)
+        db.send(sql)
         wait_until(lambda: b"xxx" in db.socket.recv(1000, socket.MSG_PEEK), "the first row")
         return db
 
@@ -392,12 +393,35 @@ class WorkerRules(FragmentRules):
         self.assertEqual(self.db.receive(), expected)
         self.assertEqual(self.count_shares(), (sent + 1, retried + 1))
 
-    def test_a_loss_after_the_first_rows_is_an_error(self):
-        db = self.start_streaming()
+    def lose_worker_after_first_rows(self, sql):
+        db = self.start_streaming(sql)
         self.worker.kill()
         self.addCleanup(self.worker.start)
-        self.assertIn(f"node {self.worker.id} was lost", self.assert_fails("08006", db.receive))
+        return db
+
+    def test_a_result_continues_after_a_loss(self):
+        # Equal rows, and rows that differ only in which column is NULL.
+        sql = """SELECT n / 2 || repeat('x', 1000), nullif(g % 2, 0), nullif(1 - g % 2, 0)
+                 FROM wide, generate_series(1, 4) g"""
+        expected, retried = Counter(self.connect("off").rows(sql)), self.count_shares()[1]
+        self.assertTrue(Counter(self.lose_worker_after_first_rows(sql).receive()) == expected)
+        self.assertEqual(self.count_shares()[1], retried + 1)
+
+    def test_a_result_that_changes_after_a_loss_is_an_error(self):
+        sql = "SELECT s, clock_timestamp() FROM (SELECT max(n || repeat('x', 1000)) s FROM wide GROUP BY n) g"
+        db = self.lose_worker_after_first_rows(sql)
+        self.assertIn("returned other rows", self.assert_fails("08006", db.receive))
         self.assertEqual(db.run("SELECT count(*) FROM wide WHERE n > 0"), "90000")
+
+    def test_explain_shows_the_attempt_that_answered(self):
+        self.db.send(f"EXPLAIN ANALYZE {SLOW_SHUFFLE}")
+        self.wait_running(1)
+        self.worker.kill()
+        self.addCleanup(self.worker.start)
+        plan = "\n".join(line for (line,) in self.db.receive())
+        self.assertRegex(plan, r"DistributedQueryExec: nodes=1, stages=0 \(ran again: .*the home alone\)")
+        self.assertNotIn("StageExec", plan)
+        self.assertRegex(plan, r"\n  \w+.*output_rows=1\b")
 
     @slow
     def test_a_frozen_worker_is_given_up(self):

@@ -14,6 +14,7 @@ SCHEMA = """
     CREATE TABLE ledger (key bigint NOT NULL, value bigint NOT NULL, padding text);
     CREATE TABLE counter (id integer PRIMARY KEY, n bigint);
     INSERT INTO counter VALUES (1, 0);
+    CREATE TABLE loads (batch bigint, n bigint);
     CREATE SEQUENCE numbers;
     CREATE TABLE occurrences (at timestamptz);
     CREATE SCHEDULE beat EVERY '1 second' WITH (catch_up = 'all', catch_up_window = '1 hour')
@@ -22,6 +23,8 @@ SCHEMA = """
 READ = "SELECT value FROM ledger WHERE key = {key}"
 # The same values through two shuffles. A row that only one of them loses becomes NULL.
 SHUFFLED_READ = f"SELECT a.value + 0 * b.value FROM ({READ}) a FULL JOIN ({READ} GROUP BY 1) b ON a.value = b.value"
+LOAD_FILES, LOAD_ROWS = 8, 200
+LOAD = "INSERT INTO loads SELECT {}, n FROM read_csv('s3://parts/in/*.csv')"
 # Small sets keep each read, and the check of it, short.
 VALUES_PER_KEY = 24
 # Any other error is a promise that nothing was written.
@@ -34,6 +37,8 @@ class Tenant:
         self.values = itertools.count()
         # Reads go where a stale one would show: to the set of the latest acknowledged append.
         self.latest_key = 0
+        # The outcome of each load, by its number.
+        self.loads = []
 
 
 class Client:
@@ -131,18 +136,29 @@ class Client:
             if self.connect():
                 self.read(SHUFFLED_READ)
 
+    def load_files(self):
+        """Loads through all nodes, so that faults meet open leases."""
+        self.parameters = {"distributed_queries": "force"}
+        while not self.workload.stopping.wait(self.random.uniform(0, 1)):
+            if self.connect():
+                self.tenant.loads.append(self.execute(LOAD.format(len(self.tenant.loads)))[3])
+
 
 class Workload:
-    """Runs from `__enter__` to `__exit__`; then call `check`."""
+    """Runs from `__enter__` to `__exit__`; then call `check`. With the cluster's `bucket` it also loads files."""
 
-    def __init__(self, cluster, seed, tenants=3, writers=3, watchers=4):
-        self.cluster, self.random = cluster, random.Random(seed)
+    def __init__(self, cluster, seed, tenants=3, writers=3, watchers=4, bucket=None):
+        self.cluster, self.random, self.bucket = cluster, random.Random(seed), bucket
+        for number in range(LOAD_FILES if bucket else 0):
+            rows = "".join(f"{n}\n" for n in range(number, LOAD_ROWS, LOAD_FILES))
+            bucket.objects[f"in/{number}.csv"] = f"n\n{rows}".encode()
         self.tenants = [Tenant(cluster.create_tenant(f"history_{number}")) for number in range(tenants)]
         self.expected_states = set(FAILOVER_STATES)
         self.stopping, self.errors, self.unexpected, self.threads = threading.Event(), Counter(), [], []
         for tenant in self.tenants:
             self._create_schema(tenant.name)
             roles = [(Client.work, 15)] * writers + [(Client.watch, 30)] * watchers + [(Client.read_replicas, 15)]
+            roles += [(Client.load_files, 60)] if bucket else []
             for role, timeout in [*roles, (Client.read_in_stages, 15)]:
                 client = Client(self, tenant, lambda: list(cluster.nodes), self.random.random(), timeout)
                 self.threads.append(threading.Thread(target=self._run_client, args=(role, client), daemon=True))
@@ -189,12 +205,34 @@ class Workload:
             occurrences=self.cluster.run("SELECT at FROM occurrences", name).splitlines(),
         )
 
+    def _check_loads(self, tenant):
+        """Returns the problems: a load is there once and whole if it was acknowledged, and not at all if refused."""
+        sql = "SELECT batch, count(*), count(DISTINCT n) FROM loads GROUP BY 1"
+        found = dict(row.split("|", 1) for row in self.cluster.run(sql, tenant.name).splitlines())
+        whole = f"{LOAD_ROWS}|{LOAD_ROWS}"
+        allowed = {ACKNOWLEDGED: [whole], REFUSED: [None], UNKNOWN: [whole, None]}
+        loads = [(number, outcome, found.get(str(number))) for number, outcome in enumerate(tenant.loads)]
+        wrong = [load for load in loads if load[2] not in allowed[load[1]]]
+        return [f"{tenant.name}: wrong load {load}" for load in wrong] if found else [f"{tenant.name} has no load"]
+
+    def check_files(self):
+        """Waits until the bucket has only the parts that are listed."""
+
+        def list_orphans():
+            files = {key for key in self.bucket.objects.copy() if key.startswith("cold/")}
+            names = ["sightline", *(tenant.name for tenant in self.tenants)]
+            return files.difference(*(self.cluster.run("SELECT path FROM sys.parts", name).split() for name in names))
+
+        orphans = list_orphans()
+        wait_until(lambda: not orphans & list_orphans() and not self.bucket.uploads, "the deletion of unlisted files")
+
     def check(self):
         """Compares the histories with what the tenants' present homes hold."""
         problems = list(self.unexpected)
         for tenant in self.tenants:
             history, final = tenant.history, self._read_final_state(tenant.name)
             problems += [f"{tenant.name}: {kind}: {evidence}" for kind, evidence in find_anomalies(history, final)]
+            problems += self._check_loads(tenant) if self.bucket else []
             if not (final.rows and final.occurrences and history.reads):
                 problems.append(f"{tenant.name} has no rows, no runs or no reads, so the check shows nothing")
         assert not problems, "\n".join([f"{len(problems)} problems; {self.summarize()}", *problems[:20]])
@@ -204,4 +242,5 @@ class Workload:
         appends = Counter(append.outcome for history in histories for append in history.appends)
         reads = sum(len(history.reads) for history in histories)
         draws = sum(len(history.sequence) + len(history.counter) for history in histories)
-        return f"appends {dict(appends)}, {reads} reads, {draws} draws, errors {dict(self.errors)}"
+        loads = dict(Counter(outcome for tenant in self.tenants for outcome in tenant.loads))
+        return f"appends {dict(appends)}, loads {loads}, {reads} reads, {draws} draws, errors {dict(self.errors)}"

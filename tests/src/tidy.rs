@@ -56,7 +56,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("sql/engine/optimizer", "optimizer", &["plan"]),
     ("sql/engine/integrity", "integrity", &["plan"]),
     ("sql/engine/session", "session", &["integrity", "system"]),
-    ("sql/engine/fragments", "fragments", &["optimizer"]),
+    ("sql/engine/fragments", "fragments", &["optimizer", "session"]),
     ("sql/objects/lifecycle", "lifecycle", &["session"]),
     ("sql/objects/channels", "channels", &["lifecycle"]),
     ("sql/objects/alerts", "alerts", &["channels"]),

@@ -97,7 +97,7 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
-# A node hands its groups over for up to 15 seconds, and then closes its store. A compute node waits 60 for its queries.
+# A node hands its groups over for up to 15 seconds, and then closes its store. A compute node waits 60 for its work.
 terminationGracePeriodSeconds: 90
 
 # "[::]" where pods have IPv6 addresses.

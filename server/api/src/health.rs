@@ -20,6 +20,9 @@ pub(crate) async fn health(headers: HeaderMap) -> Response {
 }
 
 pub(crate) async fn report_readiness(State(shared): State<Arc<Shared>>) -> (StatusCode, String) {
+    if let Some(step) = shared.readiness.find_step() {
+        return (StatusCode::SERVICE_UNAVAILABLE, format!("starting: {step}\n"));
+    }
     let engine = shared.database.get().map(|database| &database.engine);
     let writable = engine.is_none_or(|engine| engine.is_writable());
     let away = engine.and_then(|engine| engine.traffic()?.away);

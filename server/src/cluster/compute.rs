@@ -1,4 +1,4 @@
-//! A compute node: it stores nothing, accepts no clients, and runs the stages of other nodes' queries.
+//! A compute node: it stores nothing, accepts no clients, and runs the stages of other nodes' queries, and their loads and compactions.
 //!
 //! 1. It locks its directory, binds its ports, and answers `/health`.
 //! 2. It waits for the cluster, and copies the meta catalog, which has the stored settings.
@@ -85,11 +85,13 @@ impl ComputeNode {
             version: VERSION.to_owned(),
             level: test_overrides::level(),
         };
+        shared.readiness.set_step("waiting for the cluster");
         let (peer, meta) = ComputePeer::connect(options).await?;
         let config = own.add_stored(&sightline_config::read_values(&meta, &secret_key));
         update_log_level(&own, &config);
         let (options, clock) = (engine_options(&config, &[]), test_overrides::clock());
         info!("opening the bucket");
+        shared.readiness.set_step("opening the bucket");
         let engine = Engine::open_compute(options, scratch, peer.identity(), meta, clock).await?;
         let database = open_database(&engine, &config, allow_connections(&config), secret_key)?;
         network.install(&database);

@@ -43,7 +43,8 @@ impl Pace {
         Urgency(self)
     }
 
-    fn is_hurried(&self) -> bool {
+    /// Whether work is not to be delayed now.
+    pub fn is_hurried(&self) -> bool {
         self.urgent.load(Ordering::Relaxed) > 0 && self.bytes_per_second.load(Ordering::Relaxed) >= DEFAULT_RATE
     }
 

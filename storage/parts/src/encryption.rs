@@ -56,6 +56,9 @@ impl PartMeta {
 impl PartStore {
     /// The generation of the tenant's new parts; none if they are not encrypted.
     pub fn choose_generation(&self, tenant: TenantId) -> Option<u64> {
+        if let Some(grant) = &self.grant {
+            return grant.generation;
+        }
         let meta = self.encryption.as_ref()?.upgrade().map(|source| source.read_meta()).unwrap_or_default();
         // An older node would drop the key from the manifest.
         meta.supports(ENCRYPTION_LEVEL).then(|| find_generation(&meta, tenant))

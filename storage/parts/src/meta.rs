@@ -9,7 +9,7 @@ use crate::encryption::PartKey;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct PartMeta {
     /// Below the root of the object store: `cold/{tenant}/{table}/{partition}/{first:016x}-{last:016x}-{uuid}.parquet`.
-    /// In a cluster `-t{term}` follows the uuid.
+    /// In a cluster `-t{term}` follows the uuid, after the id of the [lease](crate::cluster::lease) if there was one.
     pub path: String,
     /// Bytes of the file.
     pub size: u64,

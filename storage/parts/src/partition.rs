@@ -22,6 +22,8 @@ use sightline_types::extension::ExtensionType;
 use sightline_types::ids::ColumnId;
 use sightline_types::sql_type::SqlType;
 
+use crate::PartMeta;
+
 /// How many partitions the rows of one statement may fall into: each is a file of its own.
 pub const PARTITIONS_MAX: usize = 1000;
 
@@ -140,6 +142,15 @@ impl Partitioner {
         let message = format!("a write to table \"{}\" may touch at most {PARTITIONS_MAX} partitions", self.table);
         Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).hint(TOO_MANY_HINT)
     }
+}
+
+/// Checks that the parts of one statement, which several writers have made, are in few enough partitions together.
+///
+/// # Errors
+/// 54000 if they are not.
+pub fn check_partition_count(def: &TableDef, parts: &[PartMeta]) -> Result<()> {
+    let mut partitioner = Partitioner::new(def)?;
+    parts.iter().try_for_each(|part| partitioner.number(&part.partition).map(drop))
 }
 
 /// Prints the bucket of `hash(column, buckets)` for the one value of an array, as a partition's name has it.

@@ -21,6 +21,7 @@ use sightline_types::error::{Error, Result, SqlState};
 
 use crate::PartMeta;
 use crate::cluster::PartPeers;
+use crate::cluster::lease::Grant;
 use crate::cluster::ledger::{Drafts, Ledger, Stage};
 use crate::cluster::name::Origin;
 use crate::encryption::CatalogSource;
@@ -47,9 +48,11 @@ pub struct PartStore {
     /// Tells the feature level. Without it, new parts have the oldest layout.
     catalog: Option<Weak<dyn CatalogSource>>,
     /// Set in a cluster.
-    ledger: Option<Arc<Ledger>>,
+    pub(crate) ledger: Option<Arc<Ledger>>,
     /// Set in a cluster by [`for_tenure`](PartStore::for_tenure).
     drafts: Option<Arc<Drafts>>,
+    /// Set by [`for_grant`](PartStore::for_grant).
+    pub(crate) grant: Option<Grant>,
 }
 
 impl PartStore {
@@ -67,6 +70,7 @@ impl PartStore {
             catalog: None,
             ledger: None,
             drafts: None,
+            grant: None,
         }
     }
 
@@ -128,6 +132,9 @@ impl PartStore {
 
     /// Whether every node can read [shredded](crate::shredding) documents.
     pub fn may_shred(&self) -> bool {
+        if let Some(grant) = &self.grant {
+            return grant.may_shred;
+        }
         self.catalog.as_ref().and_then(Weak::upgrade).is_some_and(|source| source.read_meta().supports(SHREDDING_LEVEL))
     }
 
@@ -159,7 +166,11 @@ impl PartStore {
 
     /// Completes the path of a new part.
     pub(crate) fn name_part(&self, stem: &str) -> String {
-        self.drafts.as_ref().map_or_else(|| format!("{stem}.parquet"), |drafts| drafts.add(stem))
+        match (&self.grant, &self.drafts) {
+            (Some(grant), _) => grant.name_part(stem),
+            (None, Some(drafts)) => drafts.add(stem),
+            (None, None) => format!("{stem}.parquet"),
+        }
     }
 
     /// Protects the parts from the sweep until their new owner proposes or discards them.

@@ -1,6 +1,6 @@
 //! Writes parts anew.
 //!
-//! 1. What is left of the parts is read from a snapshot, a bounded number of rows at a time, and written as new parts. Rows
+//! 1. What is left of the parts in a snapshot is [rewritten](super::rewrite), here or [on another node](super::remote). Rows
 //!    that were deleted so lately that the table's history still shows them go to parts of their own, in which all is deleted.
 //! 2. A `Replace` command is proposed. Apply accepts it iff the old parts are still listed with the deletes that the command
 //!    was worked out for. Deletes that came meanwhile are looked up by `_row` in the new parts, and it is proposed again.
@@ -9,15 +9,13 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use arrow::array::RecordBatch;
 use roaring::{RoaringBitmap, RoaringTreemap};
 use sightline_parts::Cancel;
-use tokio::runtime::Handle;
 
-use super::choice::{Group, Why, estimate_reader_bytes};
-use super::{Ager, canceled};
-use crate::catalog::{ColumnDef, TableDef};
-use crate::cluster::Tenure;
+use super::Ager;
+use super::choice::{Group, Why};
+use super::rewrite::Rewrite;
+use crate::cluster::{NodeId, Tenure};
 use crate::command::{Command, Op, Outcome};
 use crate::directory::disk_full;
 use crate::erasure::locate_erased;
@@ -27,11 +25,6 @@ use crate::ids::{Index, TableId};
 use crate::log::Log;
 use crate::parts::Part;
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
-use crate::table::leftover::Leftover;
-use crate::table::memory::{compacted, used_by_rows};
-use crate::table::merge::Merge;
-use crate::table::part::PartJob;
-use crate::table::partition::Partitioner;
 use crate::table::read::row_numbers;
 use crate::table::{PartDeletes, PartMeta, PartStore, WrittenPart};
 
@@ -54,6 +47,8 @@ pub(super) struct Compaction<'a> {
     pub(super) forgotten: Index,
     /// Ends it before its time; what it has written by then is deleted.
     pub(super) cancel: Cancel,
+    /// The node that merges the parts, unless it is this one.
+    pub(super) worker: Option<NodeId>,
 }
 
 impl Drop for Compaction<'_> {
@@ -71,9 +66,9 @@ impl Compaction<'_> {
     pub(super) async fn run(&self) -> Result<(Outcome, Vec<PartMeta>)> {
         let mut written = Vec::new();
         let done = self.write(&mut written).await;
-        let written = Arc::new(written);
+        let mut written = Arc::new(written);
         let outcome = match done {
-            Ok(true) => self.publish(&written).await,
+            Ok(true) => self.publish(&mut written).await,
             Ok(false) => Ok(Outcome::Stale),
             Err(e) => Err(e.refusal()),
         };
@@ -94,86 +89,28 @@ impl Compaction<'_> {
         }
     }
 
-    /// What it holds in memory beside the rows of a new part: a row group and a batch of each part, and `_row` of the new
-    /// rows, and of the old ones where some are deleted.
-    pub(super) fn bytes(&self) -> u64 {
-        let parts = self.group.parts.iter();
-        let groups = parts.clone().map(|p| estimate_reader_bytes(p)).sum::<u64>();
-        let numbers = parts.map(|p| p.rows() + if p.deletion.is_some() { p.meta.rows } else { 0 }).sum::<u64>();
-        groups + numbers * size_of::<u64>() as u64
-    }
-
     /// Writes the new parts; false if an old one is gone.
     async fn write(&self, written: &mut Vec<WrittenPart>) -> Result<bool> {
-        let parts = &self.group.parts;
-        // Deleted rows may hold a NULL where a column takes none by now.
-        let nullable = |c: &ColumnDef| ColumnDef { not_null: false, ..c.clone() };
-        let columns = self.table.def.columns.iter().map(nullable).collect();
-        let def = Arc::new(TableDef { columns, ..TableDef::clone(&self.table.def) });
-        self.ager.store.check_room(parts.iter().map(|p| p.meta.size).sum())?;
+        let (ager, old, def) = (self.ager, &self.group.parts, self.table.def.clone());
+        ager.store.check_room(old.iter().map(|p| p.meta.size).sum())?;
         if self.group.why == Why::Key {
-            return self.copy_part(&parts[0].meta, written).await.map(|()| true);
+            return self.copy_part(&old[0].meta, written).await.map(|()| true);
         }
-        let (mut leftovers, erased) = (Vec::with_capacity(parts.len()), self.tenant.list_erased(def.id)?);
-        for part in parts {
-            let Some(mut lately) = self.lately(part).await? else { return Ok(false) };
-            lately -= locate_erased(&self.ager.store, part, &erased).await?;
-            leftovers.push(Leftover::open(&self.ager.store, part.clone(), lately, def.clone()).await?);
+        let (mut parts, erased) = (Vec::with_capacity(old.len()), self.tenant.list_erased(def.id)?);
+        for part in old {
+            let Some(lately) = self.lately(part).await? else { return Ok(false) };
+            parts.push((part.clone(), lately - locate_erased(&ager.store, part, &erased).await?));
         }
-        let job = self.job();
-        let mut rows = Rows { merge: Merge::new(&def, leftovers)?, live: Taken::default(), dead: Taken::default() };
-        let mut end = false;
-        while !end {
-            (rows, end) = self.fill(rows).await?;
-            for taken in [&mut rows.live, &mut rows.dead] {
-                if end || taken.bytes >= self.ager.part_bytes {
-                    let batches = std::mem::take(taken).batches;
-                    written.extend(job.write(batches, Partitioner::unlimited(&def)?).await?.0);
-                }
+        let is_dense = old.iter().all(|p| p.meta.created_at <= ager.clock.now_us().saturating_sub(DENSE_AGE_US));
+        let rewrite = Rewrite { tenant: self.tenant.tenant, def, parts, part_bytes: ager.part_bytes, is_dense };
+        match self.worker {
+            None => rewrite.run(&self.store, &ager.pace, &self.cancel, written).await?,
+            Some(node) => {
+                let metas = ager.rewrite_on(node, self.tenure, rewrite, &self.cancel).await?;
+                written.extend(metas.into_iter().map(|meta| WrittenPart { meta, numbers: Vec::new() }));
             }
         }
         Ok(true)
-    }
-
-    /// Reads until there are enough rows for a part; true at the end. On a blocking thread, as decoding is work.
-    async fn fill(&self, mut rows: Rows) -> Result<(Rows, bool)> {
-        // A little more than a part is meant to have, so that little more does not make a part of its own.
-        let most = self.ager.part_bytes / 4 * 5;
-        let (pace, cancel, runtime) = (self.ager.pace.clone(), self.cancel.clone(), Handle::current());
-        let read = async move {
-            while rows.live.bytes < most && rows.dead.bytes < most {
-                if cancel.load(Ordering::Relaxed) {
-                    return Err(canceled());
-                }
-                let mut dead = Vec::new();
-                let live = rows.merge.next(&mut dead).await?;
-                let before = rows.live.bytes + rows.dead.bytes;
-                dead.into_iter().try_for_each(|batch| rows.dead.take(batch))?;
-                let Some(live) = live else { return Ok((rows, true)) };
-                rows.live.take(live)?;
-                pace.spend(rows.live.bytes + rows.dead.bytes - before);
-            }
-            Ok((rows, false))
-        };
-        let read = tokio::task::spawn_blocking(move || runtime.block_on(read)).await;
-        read.map_err(|e| Error::internal("reading of parts failed").source(e))?
-    }
-
-    fn job(&self) -> PartJob {
-        let metas = || self.group.parts.iter().map(|p| &p.meta);
-        let created_at = metas().map(|m| m.created_at).max().unwrap_or_default();
-        PartJob {
-            store: self.store.clone(),
-            tenant: self.tenant.tenant,
-            def: self.table.def.clone(),
-            first: metas().map(|m| m.first).min().unwrap_or_default(),
-            last: metas().map(|m| m.last).max().unwrap_or_default(),
-            created_at,
-            cancel: self.cancel.clone(),
-            counted: self.ager.store.memory().cloned(),
-            pace: Some(self.ager.pace.clone()),
-            dense: created_at <= self.ager.clock.now_us().saturating_sub(DENSE_AGE_US),
-        }
     }
 
     /// Positions of rows that were deleted, but not longer ago than the table's history reaches; none if the part is gone.
@@ -211,7 +148,7 @@ impl Compaction<'_> {
     }
 
     /// Proposes the parts, again as long as only deletes came in between.
-    async fn publish(&self, written: &Arc<Vec<WrittenPart>>) -> Result<Outcome> {
+    async fn publish(&self, written: &mut Arc<Vec<WrittenPart>>) -> Result<Outcome> {
         let (tenant, table) = (self.tenant.tenant, self.table.def.id);
         let mut numbers = HashMap::new();
         for attempt in 0.. {
@@ -244,7 +181,7 @@ impl Compaction<'_> {
     async fn deleted(
         &self,
         parts: &[Arc<Part>],
-        written: &Arc<Vec<WrittenPart>>,
+        written: &mut Arc<Vec<WrittenPart>>,
         numbers: &mut HashMap<String, Vec<u64>>,
     ) -> Result<Vec<PartDeletes>> {
         if self.group.why == Why::Key {
@@ -267,31 +204,12 @@ impl Compaction<'_> {
         if gone.is_empty() {
             return Ok(Vec::new());
         }
+        // Another node does not send the numbers, since only deleted rows need them.
+        for part in Arc::make_mut(written).iter_mut().filter(|part| part.numbers.is_empty()) {
+            part.numbers = row_numbers(&self.ager.store, &part.meta).await?;
+        }
         let (stored, written) = (stored.into_iter().collect::<Vec<_>>(), written.clone());
         let found = tokio::task::spawn_blocking(move || placed(&gone, &stored, &written)).await;
         found.map_err(|e| Error::internal("finding deleted rows failed").source(e))
-    }
-}
-
-/// Rows that are being gathered.
-struct Rows {
-    merge: Merge,
-    live: Taken,
-    /// Deleted, but to be kept.
-    dead: Taken,
-}
-
-#[derive(Default)]
-struct Taken {
-    batches: Vec<RecordBatch>,
-    bytes: u64,
-}
-
-impl Taken {
-    fn take(&mut self, batch: RecordBatch) -> Result<()> {
-        let batch = compacted(batch)?;
-        self.bytes += used_by_rows(&batch);
-        self.batches.push(batch);
-        Ok(())
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{HashSet, VecDeque};
 
 use parking_lot::Mutex;
 
+use crate::cluster::NodeId;
 use crate::ids::{TableId, TenantId};
 use crate::snapshot::TenantSnapshot;
 
@@ -31,6 +32,8 @@ pub struct Run {
     /// None while it runs.
     pub ended_at: Option<i64>,
     pub error: Option<String>,
+    /// The node that has merged the parts, unless it is this one.
+    pub worker: Option<NodeId>,
 }
 
 impl Run {
@@ -48,6 +51,7 @@ impl Run {
             started_at,
             ended_at: None,
             error: None,
+            worker: None,
         }
     }
 }

@@ -1,18 +1,22 @@
 //! Tables age well: small parts are joined, deleted rows go, sorted parts are kept apart, old rows are dropped.
 //!
-//! One task does it, one piece at a time, with a share of the memory and at a pace that leaves the machine to others
+//! One task does it, one piece at a time on each node, with a share of the memory and at a pace that leaves the machine to others
 //! ([`Pace`]). What is worth doing is decided by the manifest alone ([`choice`], [`retention`]); OPTIMIZE TABLE and VACUUM ask
 //! for it, and are served first. Each piece ends in one command that holds or fails as a whole ([`compaction`]), so that a
 //! crash leaves files that nothing lists, and no reader or writer is disturbed: snapshots keep their parts, and who deletes a
-//! row that moved finds it again by its `_row`. In a cluster only a tenant's home does it, each piece within one tenure.
+//! row that moved finds it again by its `_row`. In a cluster only a tenant's home decides and commits, each piece within one
+//! tenure. With a bucket, it [deals](deal) the merging of parts to all nodes.
 
 pub(crate) mod choice;
 mod compaction;
+mod deal;
 pub mod journal;
 mod overlap;
 mod purge;
 mod rekey;
+mod remote;
 mod retention;
+mod rewrite;
 
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::pin::pin;
@@ -26,14 +30,18 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use sightline_budget::pace::{DEFAULT_RATE, Pace};
 
+pub use self::remote::Workers;
+
 use self::choice::{Group, Terms, Why, groups};
 use self::compaction::Compaction;
 use self::journal::Run;
+use self::remote::{Remote, is_declined};
 use self::retention::expired;
+use self::rewrite::estimate_merge_bytes;
 use crate::budget::{Hold, Holder, Sizes};
 use crate::catalog::TableDef;
 use crate::clock::Clock;
-use crate::cluster::{Tenure, all_groups};
+use crate::cluster::{NodeId, Tenure, all_groups};
 use crate::command::{Command, Op, Outcome};
 use crate::error::{Error, Result, SqlState};
 use crate::flush::{Flusher, has_lost_tenure};
@@ -67,6 +75,7 @@ pub(crate) struct Ager {
     pub(crate) pace: Arc<Pace>,
     /// Bytes in memory of the rows of a part that it makes.
     part_bytes: u64,
+    remote: Arc<Remote>,
 }
 
 /// What somebody waits for. Who no longer waits has cancelled it.
@@ -101,18 +110,47 @@ enum Piece {
 }
 
 /// Who has started a piece of work.
-enum Origin<'a> {
-    /// A statement, which waits for it.
-    Request(&'a mut Reply),
-    /// The background task. The token withdraws the work without an error.
-    Background(CancellationToken),
+#[derive(Clone, Default)]
+struct Origin {
+    /// True for a statement, false for the background task.
+    is_awaited: bool,
+    /// Ends the work. Only for a statement is that an error.
+    withdrawn: CancellationToken,
 }
 
-/// Tables that had a failure, and until when they are left alone.
-type Resting = HashMap<(TenantId, TableId), i64>;
+type TableKey = (TenantId, TableId);
 
-/// Where a piece of work was found.
-type Found = (Tenure, Arc<TenantSnapshot>, Arc<TableSnapshot>, Piece);
+/// Tables that had a failure, and until when they are left alone.
+type Resting = HashMap<TableKey, i64>;
+
+/// A piece of work, and where it was found.
+struct Task {
+    tenure: Tenure,
+    tenant: Arc<TenantSnapshot>,
+    table: Arc<TableSnapshot>,
+    piece: Piece,
+    origin: Origin,
+}
+
+impl Task {
+    fn new(
+        tenure: &Tenure,
+        tenant: &Arc<TenantSnapshot>,
+        table: &Arc<TableSnapshot>,
+        piece: Piece,
+        origin: &Origin,
+    ) -> Task {
+        Task { tenure: tenure.clone(), tenant: tenant.clone(), table: table.clone(), piece, origin: origin.clone() }
+    }
+
+    fn key(&self) -> TableKey {
+        (self.tenant.tenant, self.table.def.id)
+    }
+
+    fn is_abandoned(&self) -> bool {
+        self.origin.withdrawn.is_cancelled() || self.tenure.closed.is_cancelled()
+    }
+}
 
 impl Ager {
     /// With the flush's view of things, and a pace in bytes a second; 0 for none.
@@ -125,7 +163,13 @@ impl Ager {
             flusher: flusher.clone(),
             pace: Arc::new(Pace::new(bytes_per_second)),
             part_bytes: Sizes::new(memory_limit).part,
+            remote: Arc::default(),
         }
+    }
+
+    /// Lets other nodes merge parts. Only the first call has an effect.
+    pub(crate) fn set_workers(&self, workers: Box<dyn Workers>) {
+        self.remote.workers.get_or_init(|| workers);
     }
 
     /// Serves requests, and does what is due, until the task is aborted.
@@ -142,32 +186,33 @@ impl Ager {
             let now = self.clock.now_us();
             resting.retain(|_, until| *until > now);
             match self.due(&resting, last).await {
-                Ok(Some((tenure, tenant, table, piece))) => {
-                    last = (tenant.tenant, table.def.id);
-                    let withdrawn = CancellationToken::new();
-                    let mut work =
-                        pin!(self.work(&tenure, &tenant, &table, piece, Origin::Background(withdrawn.clone())));
-                    let done = loop {
+                Ok(tasks) if tasks.is_empty() => {}
+                Ok(tasks) => {
+                    last = tasks.last().map_or(last, Task::key);
+                    let origins = Vec::from_iter(tasks.iter().map(|task| (task.key(), task.origin.clone())));
+                    let mut work = pin!(self.deal_tasks(tasks));
+                    let ended = loop {
                         tokio::select! {
-                            done = &mut work => break done,
+                            ended = &mut work => break ended,
                             Some(request) = requests.recv() => {
                                 // OPTIMIZE would write the same rows again.
-                                if matches!(request.wish, Wish::All) && (request.tenant, request.table) == last {
-                                    withdrawn.cancel();
-                                }
+                                let key = matches!(request.wish, Wish::All).then_some((request.tenant, request.table));
+                                let same = origins.iter().filter(|(other, _)| Some(*other) == key);
+                                same.for_each(|(_, origin)| origin.withdrawn.cancel());
                                 waiting.push_back(request);
                             }
                         }
                     };
-                    match done {
-                        Ok(true) => {}
-                        Ok(false) if withdrawn.is_cancelled() => {}
-                        Err(_) if tenure.closed.is_cancelled() => {}
-                        Ok(false) | Err(_) => drop(resting.insert(last, now + REST_US)),
+                    for (task, done) in ended {
+                        match done {
+                            Ok(true) => {}
+                            Ok(false) if task.origin.withdrawn.is_cancelled() => {}
+                            Err(_) if task.tenure.closed.is_cancelled() => {}
+                            Ok(false) | Err(_) => drop(resting.insert(task.key(), now + REST_US)),
+                        }
                     }
                     continue;
                 }
-                Ok(None) => {}
                 Err(e) => tracing::warn!(error = %e, "maintenance could not look for work; it will be tried again"),
             }
             tokio::select! {
@@ -184,8 +229,8 @@ impl Ager {
         }
     }
 
-    /// The first thing to do, beginning with the table after the last one.
-    async fn due(&self, resting: &Resting, last: (TenantId, TableId)) -> Result<Option<Found>> {
+    /// The first things to do, one for each node, beginning with the table after the last one.
+    async fn due(&self, resting: &Resting, last: TableKey) -> Result<Vec<Task>> {
         let tenures = all_groups().map(|group| self.published.homes.open_tenure(group)).collect::<Vec<_>>();
         let tenants = self.published.tenants();
         let mut tables = Vec::new();
@@ -199,18 +244,24 @@ impl Ager {
                 .extend(cold.map(|(id, table)| ((tenant.tenant, *id), tenure.clone(), tenant.clone(), table.clone())));
         }
         if tables.is_empty() {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         tables.sort_by_key(|(id, ..)| (*id <= last, *id));
         let (hot, now) = (self.hot().await?, self.clock.now_us());
         let (ager, damaged) = (self.clone(), self.store.integrity.log.list_damaged());
+        let (compute_nodes, members) = self.list_workers();
+        let nodes = 1 + compute_nodes.len() + members.len();
         let look = move || {
+            let mut tasks = Vec::new();
             for (_, tenure, tenant, table) in tables {
-                if let Some(piece) = pieces(&ager, &hot, &tenant, &table, now, None, &damaged)?.into_iter().next() {
-                    return Ok(Some((tenure, tenant, table, piece)));
+                let found = pieces(&ager, &hot, &tenant, &table, now, None, &damaged)?.into_iter();
+                let found = found.map(|piece| Task::new(&tenure, &tenant, &table, piece, &Origin::default()));
+                tasks.extend(found.take(nodes - tasks.len()));
+                if tasks.len() == nodes {
+                    break;
                 }
             }
-            Ok(None)
+            Ok(tasks)
         };
         let found = tokio::task::spawn_blocking(look).await;
         found.map_err(|e| Error::internal("looking for maintenance failed").source(e))?
@@ -222,16 +273,26 @@ impl Ager {
 
     async fn serve(&self, request: Request) {
         let Request { tenant, table, wish, mut reply } = request;
-        let done = match wish {
-            Wish::Purge => self.purge_table(tenant, table, &mut reply).await,
-            Wish::Due | Wish::All => self.put_in_order(tenant, table, matches!(wish, Wish::All), &mut reply).await,
+        let origin = Origin { is_awaited: true, ..Origin::default() };
+        let mut work = pin!(async {
+            match wish {
+                Wish::Purge => self.purge_table(tenant, table, &origin).await,
+                Wish::Due | Wish::All => self.put_in_order(tenant, table, matches!(wish, Wish::All), &origin).await,
+            }
+        });
+        let done = tokio::select! {
+            done = &mut work => done,
+            () = reply.closed() => {
+                origin.withdrawn.cancel();
+                work.await
+            }
         };
         // Nobody may wait any more.
         drop(reply.send(done));
     }
 
     /// Does all that can be done to the parts that the table has now.
-    async fn put_in_order(&self, tenant: TenantId, table: TableId, thorough: bool, reply: &mut Reply) -> Result<()> {
+    async fn put_in_order(&self, tenant: TenantId, table: TableId, thorough: bool, origin: &Origin) -> Result<()> {
         let tenure = self.flusher.tenure(tenant)?;
         if thorough {
             self.flusher.flush(tenant, table).await?;
@@ -260,11 +321,10 @@ impl Ager {
             if found.is_empty() {
                 return Ok(());
             }
-            for piece in found {
-                self.work(&tenure, &snapshot, &seen, piece, Origin::Request(&mut *reply)).await?;
-                if reply.is_closed() {
-                    return Err(canceled());
-                }
+            let tasks = found.into_iter().map(|piece| Task::new(&tenure, &snapshot, &seen, piece, origin));
+            self.deal_tasks(tasks.collect()).await.into_iter().try_for_each(|(_, done)| done.map(drop))?;
+            if origin.withdrawn.is_cancelled() {
+                return Err(canceled());
             }
         }
         Ok(())
@@ -282,24 +342,17 @@ impl Ager {
             if parts.is_empty() {
                 return Ok(false);
             }
-            let origin = Origin::Background(CancellationToken::new());
-            if self.work(&tenure, &snapshot, current, Piece::Drop(parts), origin).await? {
+            if self.work(&Task::new(&tenure, &snapshot, current, Piece::Drop(parts), &Origin::default()), None).await? {
                 return Ok(true);
             }
         }
         Err(Error::new(SqlState::SERIALIZATION_FAILURE, "could not drop the partition due to concurrent changes"))
     }
 
-    /// Does one piece of work and tells the journal. False if others changed the parts meanwhile.
-    async fn work(
-        &self,
-        tenure: &Tenure,
-        tenant: &Arc<TenantSnapshot>,
-        table: &Arc<TableSnapshot>,
-        piece: Piece,
-        origin: Origin<'_>,
-    ) -> Result<bool> {
-        let (kind, parts) = match &piece {
+    /// Does one piece of work and tells the journal. False if others changed the parts meanwhile. A `worker` does the merging.
+    async fn work(&self, task: &Task, worker: Option<NodeId>) -> Result<bool> {
+        let Task { tenure, tenant, table, piece, origin: _ } = task;
+        let (kind, parts) = match piece {
             Piece::Compact(group, _) if group.why == Why::Key => ("encryption", group.parts.clone()),
             Piece::Compact(group, _) if group.why == Why::Erased => ("erasure", group.parts.clone()),
             Piece::Compact(group, _) => ("compaction", group.parts.clone()),
@@ -307,18 +360,18 @@ impl Ager {
             Piece::Drop(parts) => ("drop partition", parts.clone()),
         };
         let mut run = Run::new(kind, tenant.tenant, table.def.id, self.clock.now_us());
-        run.partition = parts.first().map(|p| p.meta.partition.clone());
+        (run.partition, run.worker) = (parts.first().map(|p| p.meta.partition.clone()), worker);
         (run.parts_in, run.bytes_in) = (parts.len() as u64, parts.iter().map(|p| p.meta.size).sum());
         let number = self.published.journal.begin(run);
         let done = match piece {
-            Piece::Compact(group, forgotten) => self.compact(tenure, tenant, table, group, forgotten, origin).await,
+            Piece::Compact(group, forgotten) => self.compact(task, group.clone(), *forgotten, worker).await,
             // Only as long as the table is defined as it was when it was decided.
             Piece::Expire(parts) => {
                 let version = Some(tenant.catalog.version);
-                self.remove(tenure, tenant, table.def.id, &parts, version).await.map(|outcome| (outcome, Vec::new()))
+                self.remove(tenure, tenant, table.def.id, parts, version).await.map(|outcome| (outcome, Vec::new()))
             }
             Piece::Drop(parts) => {
-                self.remove(tenure, tenant, table.def.id, &parts, None).await.map(|outcome| (outcome, Vec::new()))
+                self.remove(tenure, tenant, table.def.id, parts, None).await.map(|outcome| (outcome, Vec::new()))
             }
         };
         let counters = &self.published.counters;
@@ -336,11 +389,14 @@ impl Ager {
                 });
             }
             Ok((Outcome::Stale | Outcome::Moved | Outcome::Conflict, _)) => self.published.journal.forget(number),
+            Err(e) if worker.is_some() && is_declined(e) => self.published.journal.forget(number),
             Err(e) => {
                 if e.code() != SqlState::QUERY_CANCELED && !has_lost_tenure(e) {
-                    counters.compaction_errors.fetch_add(1, Ordering::Relaxed);
+                    // What has failed on another node is done here next.
+                    counters.compaction_errors.fetch_add(u64::from(worker.is_none()), Ordering::Relaxed);
                     let (tenant, table) = (tenant.tenant, table.def.id);
-                    tracing::warn!(%tenant, %table, kind, error = %e, "maintenance failed; it will be tried again");
+                    let worker = worker.map(|node| node.0);
+                    tracing::warn!(%tenant, %table, kind, worker, error = %e, "maintenance failed; it will be tried again");
                 }
                 self.published.journal.end(number, |run| {
                     (run.error, run.ended_at) = (Some(e.message().to_string()), Some(self.clock.now_us()));
@@ -352,13 +408,12 @@ impl Ager {
 
     async fn compact(
         &self,
-        tenure: &Tenure,
-        tenant: &Arc<TenantSnapshot>,
-        table: &Arc<TableSnapshot>,
+        task: &Task,
         group: Group,
         forgotten: Index,
-        origin: Origin<'_>,
+        worker: Option<NodeId>,
     ) -> Result<(Outcome, Vec<PartMeta>)> {
+        let Task { tenure, tenant, table, piece: _, origin: Origin { is_awaited, withdrawn } } = task;
         if group.why == Why::Forgotten {
             return Ok((self.remove(tenure, tenant, table.def.id, &group.parts, None).await?, Vec::new()));
         }
@@ -372,25 +427,25 @@ impl Ager {
             group,
             forgotten,
             cancel: cancel.clone(),
+            worker,
         };
-        let is_awaited = matches!(origin, Origin::Request(_));
         let work = async {
-            // If nobody waits for it, it does not wait either.
-            let held = if is_awaited { Some(self.room(&cancel).await?) } else { self.share() };
+            let held = match worker {
+                Some(_) => Some(self.published.memory.hold(Holder::Maintenance, 0)),
+                None if *is_awaited => Some(self.room(&cancel).await?),
+                // If nobody waits for it, it does not wait either.
+                None => self.share(),
+            };
             let Some(mut held) = held else { return Ok((Outcome::Stale, Vec::new())) };
-            held.resize(held.bytes() + compaction.bytes());
+            // Of another node's merge, only the numbers of rows are read here, and only if some are deleted.
+            let read = compaction.group.parts.iter().filter(|part| worker.is_none() || part.deletion.is_some());
+            held.resize(held.bytes() + estimate_merge_bytes(read));
             compaction.run().await
-        };
-        let abandoned = async {
-            match origin {
-                Origin::Request(reply) => reply.closed().await,
-                Origin::Background(withdrawn) => withdrawn.cancelled().await,
-            }
         };
         let mut work = pin!(work);
         tokio::select! {
             done = &mut work => return done,
-            () = abandoned => {}
+            () = withdrawn.cancelled() => {}
             () = tenure.closed.cancelled() => {}
         }
         // Not dropped: it has to clean up.

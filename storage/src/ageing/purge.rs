@@ -1,7 +1,7 @@
 //! Rewrites the parts of a table that store erased rows.
 
 use super::choice::{Group, Why};
-use super::{Ager, Origin, Piece, ROUNDS_MAX, Reply, canceled, find_forgotten};
+use super::{Ager, Origin, Piece, ROUNDS_MAX, Task, canceled, find_forgotten};
 use crate::cluster::run_blocking;
 use crate::erasure::locate_erased;
 use crate::error::{Error, Result, SqlState};
@@ -10,7 +10,7 @@ use crate::published::no_tenant;
 
 impl Ager {
     /// Returns once the manifest lists none of the rows that were erased before the call.
-    pub(super) async fn purge_table(&self, tenant: TenantId, table: TableId, reply: &mut Reply) -> Result<()> {
+    pub(super) async fn purge_table(&self, tenant: TenantId, table: TableId, origin: &Origin) -> Result<()> {
         let (tenure, find_tenant) =
             (self.flusher.tenure(tenant)?, || self.published.tenant(tenant).ok_or_else(|| no_tenant(tenant)));
         let erased = find_tenant()?.list_erased(table)?;
@@ -24,9 +24,9 @@ impl Ager {
             for part in current.parts.iter() {
                 if !locate_erased(&self.store, part, &erased).await?.is_empty() {
                     let piece = Piece::Compact(Group { why: Why::Erased, parts: vec![part.clone()] }, forgotten);
-                    is_done &= self.work(&tenure, &snapshot, current, piece, Origin::Request(&mut *reply)).await?;
+                    is_done &= self.work(&Task::new(&tenure, &snapshot, current, piece, origin), None).await?;
                 }
-                if reply.is_closed() {
+                if origin.withdrawn.is_cancelled() {
                     return Err(canceled());
                 }
             }

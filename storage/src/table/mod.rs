@@ -16,6 +16,8 @@ pub(crate) use memory::compacted;
 pub use crate::parts::Part;
 pub use crate::snapshot::TableSnapshot;
 
+pub use sightline_parts::cluster::lease::{Grant, Lease};
+pub use sightline_parts::format::PartMessage;
 pub use sightline_parts::shredding;
 
 // Released paths.

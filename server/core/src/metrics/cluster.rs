@@ -63,6 +63,8 @@ pub(super) fn write_fragment_metrics(page: &mut Page, database: &Database) {
         ("served_total", "counter", "Shares that this node has run for other nodes.", counts.served),
         ("declined_total", "counter", "Shares that this node has declined.", counts.declined),
         ("running", "gauge", "Shares that this node runs for other nodes now.", counts.running),
+        ("loaded_rows_total", "counter", "Rows that this node has written as its shares of loads.", counts.loaded_rows),
+        ("compactions_total", "counter", "Compactions that this node has done for other nodes.", counts.compactions),
     ];
     for (name, kind, help, value) in families {
         page.single(&format!("sightline_fragments_{name}"), kind, help, value);

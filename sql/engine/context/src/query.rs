@@ -8,6 +8,7 @@ use std::thread::{self, Thread};
 use std::time::Duration;
 
 use arrow::datatypes::SchemaRef;
+use datafusion::catalog::TableProvider;
 use serde::de::DeserializeOwned;
 pub use sightline_authorization::relation::Relation;
 use sightline_macros::boxed;
@@ -59,6 +60,8 @@ pub struct QueryContext {
     pub written: Option<Arc<TableSnapshot>>,
     /// Rows that the statement has at hand, which a query may name.
     pub given: Vec<Arc<TransientRelation>>,
+    /// Relations of files by their names, for a statement that is planned again, so that they are not sampled again.
+    pub opened_files: Vec<(String, Arc<dyn TableProvider>)>,
     /// What earlier parts of the statement have done, and the state with it: rows that are written are held against its keys,
     /// but nobody reads it.
     pub done: Option<Arc<(Vec<Op>, Arc<TenantSnapshot>)>>,
@@ -172,6 +175,7 @@ impl QueryContext {
             view_bytes: self.view_bytes.clone(),
             written: None,
             given: Vec::new(),
+            opened_files: Vec::new(),
             done: None,
             timed: AtomicBool::new(false),
             by_oid: ByOid::default(),
@@ -202,6 +206,7 @@ impl QueryContext {
             drawn: self.drawn.clone(),
             written,
             given: self.given.clone(),
+            opened_files: self.opened_files.clone(),
             done: self.done.clone(),
             timed: AtomicBool::new(false),
             by_oid: ByOid::default(),

@@ -34,6 +34,10 @@ pub(crate) fn is_remote(name: &str) -> bool {
     name.starts_with(SCHEME)
 }
 
+pub(crate) fn report_change(name: &str) -> Error {
+    Error::new(SqlState::IO_ERROR, format!("file \"{name}\" was changed while it was read"))
+}
+
 /// The buckets, for one statement.
 #[derive(Clone, Debug)]
 pub(crate) struct Remote {
@@ -214,6 +218,11 @@ pub struct Object {
 }
 
 impl Object {
+    /// Empty if the store gives none.
+    pub(crate) fn tag(&self) -> &str {
+        self.source.e_tag.as_deref().unwrap_or_default()
+    }
+
     /// Bytes of the object.
     pub(crate) fn size(&self) -> u64 {
         self.size
@@ -340,7 +349,7 @@ fn path_of(name: &str, key: &str) -> Result<ObjectPath> {
 fn cannot(name: &str, verb: &str, purpose: &str, e: &object_store::Error) -> Error {
     let text = |reason: &str| format!("could not {verb} file \"{name}\" for {purpose}: {reason}");
     if matches!(e, object_store::Error::Precondition { .. }) {
-        return Error::new(SqlState::IO_ERROR, format!("file \"{name}\" was changed while it was read"));
+        return report_change(name);
     }
     let Some(fault) = Fault::of(e) else { return Error::new(SqlState::IO_ERROR, text(&e.to_string())) };
     match fault.kind {

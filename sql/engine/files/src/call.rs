@@ -139,7 +139,7 @@ impl Call {
     }
 
     /// The name that says it all.
-    fn relation_name(&self) -> String {
+    pub(crate) fn relation_name(&self) -> String {
         let mut name = format!("{MARK}{}", self.function.name());
         for path in &self.paths {
             name.push_str(&format!("{MARK}{path}"));

@@ -171,6 +171,8 @@ pub(crate) struct Evidence {
     day_first: First,
     month_first: First,
     ambiguous_date: First,
+    /// Set in place of all else, if another node has seen the values.
+    given: Option<Format>,
     scratch: String,
 }
 
@@ -198,6 +200,10 @@ impl Evidence {
         Evidence {
             digit_dates: ["date", "day", "日期"].iter().any(|word| name.contains(word)), ..Evidence::default()
         }
+    }
+
+    pub(crate) fn with_format(format: Format) -> Evidence {
+        Evidence { given: Some(format), ..Evidence::default() }
     }
 
     fn of_cell(cell: Cell<'_>) -> Evidence {
@@ -487,12 +493,12 @@ impl Evidence {
     }
 
     pub(crate) fn format(&self) -> Format {
-        Format {
+        self.given.unwrap_or_else(|| Format {
             separator: self.separator().0,
             currency: self.currency,
             order: self.order(),
             digit_dates: self.digit_dates,
-        }
+        })
     }
 
     /// Whether the sample leaves the decimal separator open.

@@ -9,7 +9,7 @@
 //! A call in FROM ([`call`]) is a relation ([`table`]) of one or more files ([`source`]). [`csv`], [`json`] and [`xlsx`] read
 //! rows of text cells ([`row`]). From a sample of them, [`detect`] finds the header ([`layout`]) and the types ([`evidence`]),
 //! and [`convert`] builds the batches. [`parquet`] and [`avro`] have types of their own.
-//! An [`upload`] takes the same path into a table.
+//! An [`upload`] takes the same path into a table. In a cluster, each node may read a [`share`] of the files.
 //! [`export`] encodes Parquet and JSON for COPY TO. [`feed`] lists and reads files piece by piece, for sources.
 
 mod avro;
@@ -34,6 +34,7 @@ mod parquet;
 mod preview;
 mod root;
 mod row;
+mod share;
 mod skipped;
 mod source;
 mod table;
@@ -50,6 +51,7 @@ use self::opened::Opened;
 pub use self::root::Root;
 use self::root::Target;
 pub use self::root::folder::{Folder, NewFile, UNFINISHED_PREFIX};
+pub use self::share::{BucketFiles, FileShare};
 pub use self::skipped::RejectedRows;
 pub use self::table::open;
 pub use self::upload::Upload;

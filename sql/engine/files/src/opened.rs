@@ -32,6 +32,11 @@ impl Opened {
         }
     }
 
+    /// The entity tag of an object; empty for other files.
+    pub(crate) fn tag(&self) -> &str {
+        if let Opened::Remote(object) = self { object.tag() } else { "" }
+    }
+
     /// What goes wrong with it from now on, where errors of readers do not tell.
     pub(crate) fn faults(&self) -> Faults {
         match self {

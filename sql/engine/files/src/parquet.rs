@@ -31,6 +31,7 @@ use sightline_types::sql_type::SqlType;
 
 use crate::Opened;
 use crate::detect::{FileColumn, make_unique};
+use crate::share::Slice;
 use crate::source::Source;
 
 /// The `created_by` of exported files.
@@ -99,11 +100,11 @@ fn in_microseconds(field: &Field) -> Field {
     })
 }
 
-/// The columns of a file.
+/// The columns of a file, and the number of its row groups.
 ///
 /// # Errors
 /// 22P04 for what is no Parquet.
-pub(crate) fn detect(file: Opened, name: &str, warnings: &mut Vec<Notice>) -> Result<Vec<FileColumn>> {
+pub(crate) fn detect(file: Opened, name: &str, warnings: &mut Vec<Notice>) -> Result<(Vec<FileColumn>, usize)> {
     let (schema, metadata) = load_metadata(&file).map_err(|e| file.faults().or(broken(name, &e)))?;
     let fields = metadata.schema().fields();
     let names: Vec<String> = fields.iter().map(|field| field.name().trim().to_string()).collect();
@@ -126,7 +127,7 @@ pub(crate) fn detect(file: Opened, name: &str, warnings: &mut Vec<Notice>) -> Re
         column.evidence.samples.push(field.data_type().to_string());
         column
     };
-    Ok(fields.iter().zip(names).enumerate().map(column).collect())
+    Ok((fields.iter().zip(names).enumerate().map(column).collect(), metadata.metadata().num_row_groups()))
 }
 
 fn describe_type(ty: &DataType) -> String {
@@ -175,7 +176,7 @@ fn sql_type(ty: &DataType, leaf: &ColumnDescriptor) -> Option<SqlType> {
 /// Reads the given columns until `send` returns false. Those that the file lacks are NULL.
 pub(crate) fn read(
     file: Opened,
-    source: &Source,
+    (source, slice): (&Source, Option<&Slice>),
     columns: &[FileColumn],
     schema: &SchemaRef,
     style: &Style,
@@ -191,8 +192,11 @@ pub(crate) fn read(
     if wanted.last().is_some_and(|last| *last >= metadata.schema().fields().len()) {
         return Err(broken(&ParquetError::General("its columns changed while it was read".into())));
     }
+    let all = metadata.metadata().num_row_groups();
+    let row_groups = slice.map_or(Ok(0..all), |slice| slice.select_row_groups(&file, &source.path, all))?;
     let infinities = stores_infinities(&metadata);
-    let builder = ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata);
+    let builder =
+        ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata).with_row_groups(row_groups.collect());
     let mask = ProjectionMask::roots(builder.parquet_schema(), wanted.iter().copied());
     let reader = builder.with_projection(mask).with_batch_size(BATCH_ROWS).build().map_err(|e| broken(&e))?;
     let style = Style { date_form: DateForm::Iso, extra_float_digits: 1, ..style.clone() };

@@ -19,6 +19,7 @@ use crate::detect::{FileColumn, Layout, Origin, detect_table};
 use crate::evidence::Locale;
 use crate::number::Separator;
 use crate::row::{Cell, DataRows, Kind, Row};
+use crate::share::Slice;
 use crate::skipped::RejectedRows;
 use crate::table::ReadContext;
 use crate::xlsx::Workbook;
@@ -118,6 +119,12 @@ pub(crate) struct Source {
     pub(crate) path: String,
     /// What messages call it.
     pub(crate) label: String,
+    /// Its size as stored.
+    pub(crate) bytes: u64,
+    /// The entity tag of an object.
+    pub(crate) tag: String,
+    /// Of a Parquet file; 0 for others.
+    pub(crate) row_groups: usize,
     format: Format,
     layout: Layout,
     pub(crate) options: Options,
@@ -135,6 +142,9 @@ impl Source {
         let mut source = Source {
             path: path.to_string(),
             label: format!("file \"{path}\""),
+            bytes: 0,
+            tag: String::new(),
+            row_groups: 0,
             format: Format::Parquet,
             layout: Layout::PLAIN,
             options: options.clone(),
@@ -145,9 +155,10 @@ impl Source {
         };
         let named = call.option("encoding").map(bytes::encoding).transpose()?;
         let (file, function) = (root.open(path)?, choose_reader(call.function, path));
+        (source.bytes, source.tag) = (file.size()?, file.tag().to_owned());
         let Source { label, warnings, .. } = &mut source;
         if function == Function::Parquet {
-            source.columns = parquet::detect(file, path, warnings)?;
+            (source.columns, source.row_groups) = parquet::detect(file, path, warnings)?;
             return Ok(source);
         }
         if function == Function::Avro {
@@ -286,7 +297,7 @@ impl Source {
     /// Reads the given columns until `send` returns false. Those that the file lacks are NULL. It blocks.
     pub(crate) fn read(
         &self,
-        root: &Root,
+        (root, slice): (&Root, Option<&Slice>),
         columns: &[FileColumn],
         schema: SchemaRef,
         context: &ReadContext,
@@ -303,7 +314,7 @@ impl Source {
             })
         };
         match &self.format {
-            Format::Parquet => return parquet::read(file, self, columns, &schema, &context.style, send),
+            Format::Parquet => return parquet::read(file, (self, slice), columns, &schema, &context.style, send),
             Format::Xlsx(sheet) => Workbook::open(file, path, false)?.read_rows(sheet, &mut visit)?,
             Format::Csv(dialect) => {
                 let text = bytes::text(file, path, self.encoding)?;

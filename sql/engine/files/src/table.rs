@@ -24,6 +24,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::session_handle::SessionHandle;
 use sightline_functions::error::to_datafusion;
 use sightline_macros::async_impl;
+use sightline_storage::cluster::run_blocking;
 use sightline_syntax::file_call::Function;
 use sightline_types::codec::Style;
 use sightline_types::error::{Error, Result, SqlState};
@@ -33,6 +34,7 @@ use tokio::sync::mpsc;
 use crate::call::Call;
 use crate::detect::FileColumn;
 use crate::evidence::is_number_type;
+use crate::share::{Piece, Slice};
 use crate::source::{Options, Source};
 use crate::{Root, warning};
 
@@ -77,13 +79,62 @@ pub(crate) fn report_guesses(ctx: &QueryContext, files: &[Source], columns: &[Fi
 }
 
 /// One call's files.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct FileTable {
+    pub(crate) detector: Arc<Detector>,
+    pub(crate) columns: Vec<FileColumn>,
+    pub(crate) schema: SchemaRef,
+    pub(crate) files: Vec<Input>,
+    pub(crate) context: ReadContext,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Input {
+    pub(crate) piece: Piece,
+    /// None in a share of another node's relation. The file is then sampled when it is read.
+    pub(crate) source: Option<Arc<Source>>,
+}
+
+impl From<Source> for Input {
+    fn from(source: Source) -> Input {
+        Input { piece: Piece { path: source.path.clone(), slice: None }, source: Some(Arc::new(source)) }
+    }
+}
+
+/// What a call says about each of its files.
+#[derive(Debug)]
+pub(crate) struct Detector {
     root: Root,
-    columns: Vec<FileColumn>,
-    schema: SchemaRef,
-    files: Vec<Arc<Source>>,
-    context: ReadContext,
+    pub(crate) call: Call,
+    pub(crate) options: Options,
+    declared: Option<Vec<(String, SqlType)>>,
+}
+
+impl Detector {
+    pub(crate) fn new(ctx: &QueryContext, root: Root, call: Call, options: Options) -> Result<Detector> {
+        let declared = call.option("columns").map(|text| parse_columns(ctx, &call, text)).transpose()?;
+        Ok(Detector { root, call, options, declared })
+    }
+
+    fn detect_file(&self, path: &str) -> Result<Source> {
+        Source::detect(&self.root, path, &self.call, &self.options)
+    }
+
+    fn declare_columns(&self, file: &mut Source) -> Result<()> {
+        self.declared.as_ref().map_or(Ok(()), |declared| file.declare(declared, &self.call))
+    }
+
+    async fn resolve_input(self: Arc<Self>, input: Input) -> Result<(Arc<Source>, Option<Slice>)> {
+        let Piece { path, slice } = input.piece;
+        if let Some(source) = input.source {
+            return Ok((source, slice));
+        }
+        run_blocking(move || {
+            let mut file = self.detect_file(&path)?;
+            self.declare_columns(&mut file).map(|()| (Arc::new(file), slice))
+        })
+        .await
+    }
 }
 
 /// The relation that a call reads.
@@ -102,32 +153,29 @@ pub fn open(ctx: &Arc<QueryContext>, call: &Call) -> Result<Arc<dyn TableProvide
 impl FileTable {
     fn open(ctx: &Arc<QueryContext>, root: Root, call: &Call) -> Result<FileTable> {
         let paths = root.list(&call.paths)?;
-        let options = Options::new(call, paths.len())?;
+        let detector = Detector::new(ctx, root, call.clone(), Options::new(call, paths.len())?)?;
         let mut files = Vec::with_capacity(paths.len());
         for path in &paths {
             ctx.limits.check()?;
-            files.push(Source::detect(&root, path, call, &options)?);
+            files.push(detector.detect_file(path)?);
         }
-        let declared = call.option("columns").map(|text| parse_columns(ctx, call, text)).transpose()?;
         // The sample of a JSON file can show no columns although it has rows, if the columns are declared.
-        let keeps_empty = declared.is_some() && call.function == Function::Json;
+        let keeps_empty = detector.declared.is_some() && call.function == Function::Json;
         if files.iter().any(|file| !file.columns.is_empty()) {
             files.retain(|file| keeps_empty || !file.columns.is_empty());
-        } else if let (None, Some(file)) = (&declared, files.first()) {
+        } else if let (None, Some(file)) = (&detector.declared, files.first()) {
             return Err(file.empty_error());
         }
-        if let Some(declared) = &declared {
-            files.iter_mut().try_for_each(|file| file.declare(declared, call))?;
-        }
+        files.iter_mut().try_for_each(|file| detector.declare_columns(file))?;
         let by_name = call.boolean("union_by_name")?.unwrap_or(false) || call.function == Function::Json;
         let columns = unite_columns(ctx, &files, by_name)?;
         report_guesses(ctx, &files, &columns);
-        let (schema, files) = (schema_of(&columns), files.into_iter().map(Arc::new).collect());
-        Ok(FileTable { root, columns, schema, files, context: ReadContext::new(ctx) })
+        let (schema, files) = (schema_of(&columns), files.into_iter().map(Input::from).collect());
+        Ok(FileTable { detector: Arc::new(detector), columns, schema, files, context: ReadContext::new(ctx) })
     }
 }
 
-fn schema_of(columns: &[FileColumn]) -> SchemaRef {
+pub(crate) fn schema_of(columns: &[FileColumn]) -> SchemaRef {
     Arc::new(Schema::new(columns.iter().map(|c| c.ty.field(&c.name, true)).collect::<Vec<_>>()))
 }
 
@@ -253,16 +301,17 @@ impl TableProvider for FileTable {
         let schema = schema_of(&columns);
         let count = self.files.len().min(state.config().target_partitions()).max(1);
         let share = self.files.len().div_ceil(count).max(1);
-        let part = |files: &[Arc<Source>]| {
+        let part = |files: &[Input]| {
             Arc::new(Reading {
-                root: self.root.clone(),
+                detector: self.detector.clone(),
                 files: files.to_vec(),
                 columns: columns.clone(),
                 schema: schema.clone(),
                 context: self.context.clone(),
             }) as Arc<dyn PartitionStream>
         };
-        let parts = self.files.chunks(share).map(part).collect();
+        // A node's share may have no file.
+        let parts = if self.files.is_empty() { vec![part(&[])] } else { self.files.chunks(share).map(part).collect() };
         Ok(Arc::new(StreamingTableExec::try_new(schema.clone(), parts, None, [], false, limit)?))
     }
 }
@@ -270,8 +319,8 @@ impl TableProvider for FileTable {
 /// Some of the files, one after another.
 #[derive(Debug)]
 struct Reading {
-    root: Root,
-    files: Vec<Arc<Source>>,
+    detector: Arc<Detector>,
+    files: Vec<Input>,
     /// Those that are asked for.
     columns: Arc<[FileColumn]>,
     schema: SchemaRef,
@@ -284,9 +333,12 @@ impl PartitionStream for Reading {
     }
 
     fn execute(&self, _: Arc<TaskContext>) -> SendableRecordBatchStream {
-        let (root, columns, context) = (self.root.clone(), self.columns.clone(), self.context.clone());
+        let (root, columns, context) = (self.detector.root.clone(), self.columns.clone(), self.context.clone());
+        let detector = self.detector.clone();
         let rows = futures::stream::iter(self.files.clone())
-            .flat_map(move |file| stream_rows(root.clone(), file, columns.clone(), context.clone()))
+            .then(move |file| detector.clone().resolve_input(file))
+            .map_ok(move |(file, slice)| stream_rows(root.clone(), file, slice, columns.clone(), context.clone()))
+            .try_flatten()
             .map_err(to_datafusion);
         Box::pin(RecordBatchStreamAdapter::new(self.schema.clone(), rows))
     }
@@ -296,12 +348,15 @@ impl PartitionStream for Reading {
 pub(crate) fn stream_rows(
     root: Root,
     file: Arc<Source>,
+    slice: Option<Slice>,
     columns: Arc<[FileColumn]>,
     context: ReadContext,
 ) -> BoxStream<'static, Result<RecordBatch>> {
     let (sender, receiver) = mpsc::channel(BATCHES_AHEAD);
     let reader = tokio::task::spawn_blocking(move || {
-        file.read(&root, &columns, schema_of(&columns), &context, &mut |batch| sender.blocking_send(batch).is_ok())
+        file.read((&root, slice.as_ref()), &columns, schema_of(&columns), &context, &mut |batch| {
+            sender.blocking_send(batch).is_ok()
+        })
     });
     let batches = futures::stream::try_unfold((receiver, reader), |(mut receiver, reader)| async move {
         if let Some(batch) = receiver.recv().await {

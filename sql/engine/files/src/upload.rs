@@ -155,7 +155,7 @@ impl Upload {
 
     /// The rows of the columns that [`fit`](Upload::fit) or [`define_table`](Upload::define_table) chose.
     pub fn rows(self, ctx: &QueryContext) -> impl Stream<Item = Result<RecordBatch>> + Send + use<> {
-        stream_rows(self.root, self.source.into(), self.loaded.into(), ReadContext::new(ctx))
+        stream_rows(self.root, self.source.into(), None, self.loaded.into(), ReadContext::new(ctx))
     }
 }
 

@@ -16,10 +16,11 @@ use prost::Message;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_storage::cluster::NodeId;
+use sightline_storage::table::Lease;
 use sightline_types::error::{Error, Result, SqlState};
 use tokio::sync::mpsc;
 
-use crate::protocol::{Report, Request, Response, invalid_message};
+use crate::protocol::{Report, Request, Response, Warning, invalid_message};
 use crate::runtime::channel::Traffic;
 use crate::runtime::execution::{Execution, ExecutionGuard};
 use crate::runtime::link::Link;
@@ -38,6 +39,8 @@ pub(crate) struct Attempt {
     pub requests: Vec<Vec<u8>>,
     /// The workers that have declined or were lost.
     pub failed: Arc<Mutex<Vec<NodeId>>>,
+    /// Set if its last stage writes, until it starts.
+    pub lease: Mutex<Option<Lease>>,
 }
 
 impl Attempt {
@@ -122,7 +125,9 @@ async fn finish_query(guard: ExecutionGuard, controls: Vec<SpawnedTask<Option<Re
     let execution = &guard.0;
     execution.traffic.controls.values().for_each(|control| drop(control.send(Request::Finish(()))));
     let mut reports = Vec::from_iter(future::join_all(controls).await.into_iter().map(|report| report.ok().flatten()));
-    reports.push(Some(Report { tasks: execution.list_reports() }));
+    let warnings = reports.iter_mut().flatten().flat_map(|report| report.warnings.drain(..));
+    warnings.filter_map(Warning::into_notice).for_each(|notice| execution.ctx.limits.push_notice_once(notice));
+    reports.push(Some(Report { tasks: execution.list_reports(), warnings: Vec::new() }));
     for link in links {
         for (task, report) in link.tasks.lock().iter_mut().rev().zip(reports.iter().rev()) {
             task.report = report.as_ref().and_then(|report| report.tasks.get(link.position).copied());

@@ -2,35 +2,42 @@
 
 use std::sync::Arc;
 
+use arrow::datatypes::SchemaRef;
 use datafusion::common::Result as PlanResult;
-use datafusion::common::tree_node::Transformed;
-use datafusion::datasource::provider_as_source;
+use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
+use datafusion::datasource::{provider_as_source, source_as_provider};
 use datafusion::logical_expr::LogicalPlan;
 use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
 use futures::future::BoxFuture;
 use sightline_context::error::from_datafusion;
+use sightline_context::partition::is_in_tree;
 use sightline_context::query::QueryContext;
+use sightline_files::FileShare;
 use sightline_functions::error::to_datafusion;
 use sightline_passes::walk::Walk;
-use sightline_plan::distribute::Source;
+use sightline_plan::destination::Destination;
+use sightline_plan::distribute::{Source, find_files, weigh_files};
 use sightline_plan::execute::count_table_rows;
 use sightline_plan::interrupt::await_planning;
 use sightline_plan::runtime::CachedSessionState;
+use sightline_storage::catalog::TableDef;
 use sightline_storage::cluster::NodeId;
 use sightline_storage::parts::Part;
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
+use sightline_storage::table::Lease;
 use sightline_types::error::{Error, Result, SqlState};
 
 use crate::codec::functions::Functions;
 use crate::codec::plan::{Node, encode_plan};
 use crate::coordinator::Attempt;
+use crate::load::{Load, LoadMessage};
 use crate::placement::Placer;
 use crate::protocol::{Open, Request, StageMessage, TableRows, describe_version};
 use crate::query_exec::DistributedQueryExec;
 use crate::runtime::link::TaskSummary;
 use crate::shares::{Share, divide_evenly, divide_in_order};
 use crate::stage::{Stage, find_table};
-use crate::statement::{describe_statement, plan_at_home};
+use crate::statement::{OpenedFiles, describe_statement, plan_at_home};
 use crate::tables::{HOT_BYTES_MAX, assemble_table, describe_rows, replace_parts};
 use crate::task::plan_task;
 use crate::transport::FRAME_BYTES_MAX;
@@ -44,7 +51,7 @@ const ORDERED_ROWS_MAX: u64 = 100_000;
 /// A query that may be distributed.
 pub(crate) struct Query {
     pub ctx: Arc<QueryContext>,
-    source: Source,
+    pub source: Source,
     /// Refined, and for one node.
     plan: LogicalPlan,
     state: Arc<CachedSessionState>,
@@ -59,17 +66,17 @@ pub(crate) fn distribute_query<'a>(
 ) -> BoxFuture<'a, Option<Plan>> {
     Box::pin(async move {
         let query = Query { ctx: ctx.clone(), source: source.clone(), plan: plan.clone(), state: state.clone() };
-        let (attempt, plans) = query.try_plan(&[]).await?;
+        let (attempt, plans) = query.try_plan(&[], true).await?;
         Some(Arc::new(DistributedQueryExec::new(query, attempt, plans)) as Plan)
     })
 }
 
 impl Query {
     /// Returns an attempt without the `excluded` nodes, with the home's own plan and then its task of each stage. None if the
-    /// query is to run at the home alone.
-    pub(crate) async fn try_plan(&self, excluded: &[NodeId]) -> Option<(Attempt, Vec<Plan>)> {
+    /// query is to run at the home alone. Unless it `may_load`, its rows come to the home.
+    pub(crate) async fn try_plan(&self, excluded: &[NodeId], may_load: bool) -> Option<(Attempt, Vec<Plan>)> {
         // An error in the query itself comes up again when it is planned for one node.
-        await_planning(&self.ctx, Box::pin(self.plan_attempt(excluded))).await.unwrap_or_else(|error| {
+        await_planning(&self.ctx, Box::pin(self.plan_attempt(excluded, may_load))).await.unwrap_or_else(|error| {
             tracing::debug!(code = %error.code(), "a query could not be distributed");
             None
         })
@@ -84,12 +91,18 @@ impl Query {
         state.query_planner().create_physical_plan(plan, state).await.map_err(from_datafusion)
     }
 
-    async fn plan_attempt(&self, excluded: &[NodeId]) -> Result<Option<(Attempt, Vec<Plan>)>> {
+    async fn plan_attempt(&self, excluded: &[NodeId], may_load: bool) -> Result<Option<(Attempt, Vec<Plan>)>> {
         let (ctx, is_forced) = (&self.ctx, self.source.is_forced);
         let (database, rows) = (&ctx.database, count_table_rows(&self.plan).map_err(from_datafusion)?);
+        let destination = self.source.destination.as_deref().filter(|_| may_load);
+        let file_rows = if destination.is_some() { weigh_files(&self.plan) } else { 0 };
         let mut nodes = Fragments::of(database).list_workers(database, ctx.identity.tenant, is_forced)?;
         nodes.retain(|node| !excluded.contains(node));
-        nodes.truncate(if is_forced { usize::MAX } else { (rows / SHARE_ROWS_MIN).saturating_sub(1) as usize });
+        nodes.truncate(if is_forced {
+            usize::MAX
+        } else {
+            ((rows + file_rows) / SHARE_ROWS_MIN).saturating_sub(1) as usize
+        });
         nodes.push(database.engine.node());
         // Workers know only the committed catalog, and make functions from its types and definitions.
         let committed = database.engine.snapshot(ctx.identity.tenant)?;
@@ -99,20 +112,58 @@ impl Query {
         if nodes.len() == 1 || !is_alike {
             return Ok(None);
         }
-        let is_ordered = is_forced && rows < ORDERED_ROWS_MAX;
-        let place = |functions: Option<&Functions>| {
-            let (state, committed, nodes) = (&self.state.state, &*committed, nodes.len());
-            let placer = Placer { ctx, state, committed, nodes, is_forced, is_ordered, functions };
-            placer.cut_plan(&self.plan).map_err(from_datafusion)
-        };
-        // The text is planned again only for a query that would gain.
-        let Some((_, hoped)) = place(None)? else { return Ok(None) };
-        let functions = self.collect_functions(&hoped, &committed).await?;
-        let Some((root, stages)) = place(Some(&functions))? else { return Ok(None) };
+        let is_ordered = is_forced && rows < ORDERED_ROWS_MAX && file_rows == 0;
         let layout = Layout { query: self, committed: &committed, nodes: &nodes, is_ordered };
-        let (attempt, mut plans) = layout.plan_stages(&stages, &functions).await?;
+        let (state, count) = (&self.state.state, nodes.len());
+        let placer = Placer {
+            ctx,
+            state,
+            committed: &committed,
+            nodes: count,
+            is_forced,
+            is_ordered,
+            divides_files: false,
+            functions: None,
+        };
+        let destination = destination.filter(|to| !is_ordered && is_known(ctx, &committed, to));
+        // The text is planned again only for a query that would gain.
+        if let Some(destination) = destination
+            && let Some(hoped) = placer.cut_load(&self.plan).map_err(from_datafusion)?
+            && let functions = self.collect_functions(&hoped, &committed).await?
+            && let Some(stages) =
+                (Placer { functions: Some(&functions), ..placer }).cut_load(&self.plan).map_err(from_datafusion)?
+            && let Some(lease) =
+                database.engine.open_lease(ctx.limits.tenure(), ctx.identity.tenant, destination.root.id)
+        {
+            let (attempt, mut plans) = layout.plan_stages(&stages, &functions, Some((destination, lease))).await?;
+            plans.insert(0, stages[stages.len() - 1].output.find_operator().map_err(from_datafusion)?);
+            return Ok(Some((attempt, plans)));
+        }
+        let Some((_, hoped)) = placer.cut_plan(&self.plan).map_err(from_datafusion)? else { return Ok(None) };
+        let functions = self.collect_functions(&hoped, &committed).await?;
+        let cut = Placer { functions: Some(&functions), ..placer }.cut_plan(&self.plan).map_err(from_datafusion)?;
+        let Some((root, stages)) = cut else { return Ok(None) };
+        let (attempt, mut plans) = layout.plan_stages(&stages, &functions, None).await?;
         plans.insert(0, self.create_operators(&root).await?);
         Ok(Some((attempt, plans)))
+    }
+
+    /// The types of the query's rows.
+    pub(crate) fn schema(&self) -> SchemaRef {
+        self.plan.schema().inner().clone()
+    }
+
+    fn list_files(&self) -> PlanResult<OpenedFiles> {
+        let mut opened = Vec::new();
+        self.plan.apply(|node| {
+            if let LogicalPlan::TableScan(scan) = node
+                && let Some(files) = find_files(scan)
+            {
+                opened.push((files.name(), source_as_provider(&scan.source)?));
+            }
+            Ok(TreeNodeRecursion::Continue)
+        })?;
+        Ok(opened)
     }
 
     /// The functions that workers will have.
@@ -125,9 +176,17 @@ impl Query {
         if !stages.iter().any(needs_text) {
             return Ok(registered);
         }
-        let plan = plan_at_home(&self.ctx, committed, &self.source).await.ok().flatten();
+        let files = self.list_files().map_err(from_datafusion)?;
+        let plan = plan_at_home(&self.ctx, committed, &self.source, files).await.ok().flatten();
         Functions::new(&self.ctx, plan.as_ref()).map_err(from_datafusion)
     }
+}
+
+/// Whether workers can check the rows of a destination. They look up its partitions in the committed catalog.
+fn is_known(ctx: &QueryContext, committed: &TenantSnapshot, destination: &Destination) -> bool {
+    let is_committed = |table: &Arc<TableDef>| committed.tables.get(&table.id).is_some_and(|known| known.def == *table);
+    !is_in_tree(&ctx.snapshot.catalog, destination.root.id)
+        || (is_committed(&destination.root) && is_committed(&destination.mapping.table))
 }
 
 /// Divides the stages of a query among nodes.
@@ -144,23 +203,41 @@ struct Layout<'a> {
 struct Assignment {
     /// Empty for the home.
     scans: Vec<TableRows>,
+    files: Vec<FileShare>,
     rows: Option<u64>,
 }
 
 impl Layout<'_> {
-    async fn plan_stages(&self, stages: &[Arc<Stage>], functions: &Functions) -> Result<(Attempt, Vec<Plan>)> {
+    /// With a destination, the last stage writes under the lease.
+    async fn plan_stages(
+        &self,
+        stages: &[Arc<Stage>],
+        functions: &Functions,
+        destination: Option<(&Destination, Lease)>,
+    ) -> Result<(Attempt, Vec<Plan>)> {
         let Query { ctx, source, state, .. } = self.query;
         let (mut links, mut plans, mut messages) = (Vec::new(), Vec::new(), Vec::new());
-        let mut scans = vec![Vec::new(); self.nodes.len() - 1];
+        let mut inputs = vec![Assignment::default(); self.nodes.len() - 1];
+        let describe_load = |(to, lease): &(&Destination, Lease)| Load {
+            ctx: ctx.clone(),
+            mapping: to.mapping.clone(),
+            grant: lease.grant(),
+        };
+        let load = destination.as_ref().map(describe_load).map(Arc::new);
         for (position, stage) in stages.iter().enumerate() {
             let (own, assignments) = self.divide_stage(stage).map_err(from_datafusion)?;
-            let task =
-                plan_task(stage, &stages[..position], Some(own), None, &state.state).await.map_err(from_datafusion)?;
+            let load = load.as_ref().filter(|_| position + 1 == stages.len());
+            let task = plan_task(stage, &stages[..position], Some(own), None, load, &state.state)
+                .await
+                .map_err(from_datafusion)?;
             let summarize =
                 |(&node, given): (_, &Assignment)| TaskSummary { node, table_rows: given.rows, report: None };
             let first = if stage.is_spread { 0 } else { self.nodes.len() - 1 };
             *task.link.tasks.lock() = self.nodes.iter().zip(&assignments).skip(first).map(summarize).collect();
-            scans.iter_mut().zip(assignments).for_each(|(scans, assignment)| scans.extend(assignment.scans));
+            for (all, assignment) in inputs.iter_mut().zip(assignments) {
+                all.scans.extend(assignment.scans);
+                all.files.extend(assignment.files);
+            }
             messages.push(StageMessage::new(stage, stages, &task.link.schema, functions).map_err(from_datafusion)?);
             plans.extend(task.plan);
             links.push(task.link);
@@ -173,16 +250,20 @@ impl Layout<'_> {
             nodes: self.nodes.iter().map(|node| node.0).collect(),
             is_ordered: self.is_ordered,
             stages: messages,
+            load: load.as_deref().map(LoadMessage::new).transpose()?,
             ..Open::default()
         };
         open.set_parallelism(state.parallelism.into());
-        let encode = |scans| Request::Open(Box::new(Open { scans, ..open.clone() })).to_frame();
-        let requests = scans.into_iter().map(encode).collect::<Vec<_>>();
+        let encode = |Assignment { scans, files, rows: _ }| {
+            Request::Open(Box::new(Open { scans, files, ..open.clone() })).to_frame()
+        };
+        let requests = inputs.into_iter().map(encode).collect::<Vec<_>>();
         if requests.iter().any(|request| request.len() > FRAME_BYTES_MAX) {
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "the request is too large"));
         }
         let (nodes, is_ordered) = (self.nodes.to_vec(), self.is_ordered);
-        Ok((Attempt { id: open.id, nodes, is_ordered, links, requests, failed: Arc::default() }, plans))
+        let lease = destination.map(|(_, lease)| lease).into();
+        Ok((Attempt { id: open.id, nodes, is_ordered, links, requests, failed: Arc::default(), lease }, plans))
     }
 
     /// Returns the stage's plan with the home's shares, and what each node reads.
@@ -193,7 +274,12 @@ impl Layout<'_> {
         }
         let divided = stage.plan.clone().transform_up(|node| {
             let LogicalPlan::TableScan(mut scan) = node else { return Ok(Transformed::no(node)) };
-            let table = find_table(&scan).expect("only tables are spread");
+            if let Some((shares, own)) = find_files(&scan).map(|files| files.divide(self.nodes.len())) {
+                assignments.iter_mut().zip(shares).for_each(|(given, share)| given.files.push(share));
+                scan.source = provider_as_source(own);
+                return Ok(Transformed::yes(LogicalPlan::TableScan(scan)));
+            }
+            let table = find_table(&scan).expect("only tables and files are spread");
             let parts = table.kept_parts(&self.query.state.state, &unnormalize_cols(scan.filters.iter().cloned()))?;
             let (shares, own) = self.divide_table(table.snapshot(), parts).map_err(to_datafusion)?;
             let sizes = shares.iter().map(Share::count_rows).chain([own.rows()]);

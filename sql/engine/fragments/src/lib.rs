@@ -2,7 +2,8 @@
 //!
 //! The home cuts the logical plan into stages ([`placement`]) and sends them to its workers ([`codec`]). Each node plans its
 //! own operators for each stage ([`task`]). `datafusion-distributed` starts the tasks, and shuffles, broadcasts and gathers
-//! their rows over our peer streams ([`runtime`]).
+//! their rows over our peer streams ([`runtime`]). With a bucket, the nodes also write the rows of a [`load`], and merge parts for each
+//! other ([`maintenance`]).
 
 // Proving that a future is `Send` goes through all futures of planning.
 #![recursion_limit = "256"]
@@ -10,10 +11,13 @@
 mod codec;
 mod coordinator;
 mod home;
+mod load;
+mod maintenance;
 mod node;
 mod placement;
 mod protocol;
 mod query_exec;
+mod resume;
 mod runtime;
 mod shares;
 mod stage;
@@ -33,6 +37,7 @@ use sightline_context::registry::{NodeState, Registry};
 use sightline_plan::distribute::Distributor;
 use sightline_plan::refine::NodePlanner;
 
+pub use self::maintenance::share_maintenance;
 pub use self::node::{FragmentCounts, Fragments};
 pub use self::transport::{Channel, FRAME_BYTES_MAX, Transport};
 pub use self::worker::serve_request;

@@ -37,6 +37,8 @@ pub struct Fragments {
     pub(crate) retried: AtomicU64,
     pub(crate) served: AtomicU64,
     pub(crate) declined: AtomicU64,
+    pub(crate) loaded_rows: AtomicU64,
+    pub(crate) compactions: AtomicU64,
 }
 
 /// Counts since the node's start.
@@ -51,6 +53,10 @@ pub struct FragmentCounts {
     pub declined: u64,
     /// Shares that it runs for other nodes now.
     pub running: u64,
+    /// Rows that it has written as its shares of loads, those of attempts that failed later included.
+    pub loaded_rows: u64,
+    /// Compactions that it has done for other nodes.
+    pub compactions: u64,
 }
 
 impl Fragments {
@@ -68,6 +74,8 @@ impl Fragments {
             retried: AtomicU64::new(0),
             served: AtomicU64::new(0),
             declined: AtomicU64::new(0),
+            loaded_rows: AtomicU64::new(0),
+            compactions: AtomicU64::new(0),
         })
     }
 
@@ -82,10 +90,11 @@ impl Fragments {
     }
 
     pub fn counts(&self) -> FragmentCounts {
-        let [sent, retried, served, declined] =
-            [&self.sent, &self.retried, &self.served, &self.declined].map(|count| count.load(Ordering::Relaxed));
+        let [sent, retried, served, declined, loaded_rows, compactions] =
+            [&self.sent, &self.retried, &self.served, &self.declined, &self.loaded_rows, &self.compactions]
+                .map(|count| count.load(Ordering::Relaxed));
         let running = (self.slot_count - self.slots.available_permits()) as u64;
-        FragmentCounts { sent, retried, served, declined, running }
+        FragmentCounts { sent, retried, served, declined, running, loaded_rows, compactions }
     }
 
     pub(crate) async fn connect(&self, node: NodeId) -> Result<Box<dyn Channel>> {
@@ -101,11 +110,7 @@ impl Fragments {
         let paused = self.paused.lock();
         let is_fit = |node: &NodeStatus, lag: u64| {
             let is_paused = paused.get(&node.def.id).is_some_and(|since| since.elapsed() < PAUSE);
-            node.reachable
-                && node.problem.is_none()
-                && node.def.state == NodeState::Active
-                && node.def.version == database.options.version
-                && (is_forced || (lag <= LAG_MAX && node.missing_parts == 0 && !is_paused))
+            is_available(database, node) && (is_forced || (lag <= LAG_MAX && node.missing_parts == 0 && !is_paused))
         };
         let mut workers = Vec::from_iter(status.compute_nodes.iter().filter(|n| is_fit(n, 0)).map(|n| n.def.id));
         workers.sort_by_key(|node| hash_value((tenant.0, node.0)));
@@ -120,6 +125,14 @@ impl Fragments {
         paused.retain(|_, since| since.elapsed() < PAUSE);
         paused.insert(node, Instant::now());
     }
+}
+
+/// Whether a node can be given any work.
+pub(crate) fn is_available(database: &Database, node: &NodeStatus) -> bool {
+    node.reachable
+        && node.problem.is_none()
+        && node.def.state == NodeState::Active
+        && node.def.version == database.options.version
 }
 
 impl std::fmt::Debug for Fragments {

@@ -13,7 +13,9 @@ use datafusion::scalar::ScalarValue;
 use datafusion_distributed::{ExecuteTaskRequest, MaybeEncoded, ProducerHead, TaskKey};
 use datafusion_proto::protobuf;
 use prost::Message;
+use sightline_context::answer::Notice;
 use sightline_context::database::Database;
+use sightline_files::FileShare;
 use sightline_plan::runtime::Parallelism;
 use sightline_storage::table::memory::compacted;
 use sightline_types::error::{Error, Object, Result, SqlState};
@@ -22,7 +24,11 @@ use uuid::Uuid;
 use crate::codec::expr::Expression;
 use crate::codec::functions::Functions;
 use crate::codec::plan::{Columns, Node, PlanDecoder, encode_plan};
+use crate::load::LoadMessage;
 use crate::stage::{Exchange, Stage, StageInput};
+
+/// Tells apart builds of one version whose messages differ.
+const REVISION: u32 = 2;
 
 #[derive(prost::Oneof)]
 pub(crate) enum Request {
@@ -38,11 +44,14 @@ pub(crate) enum Request {
     /// Answered with batches, on a stream of its own.
     #[prost(message, tag = "4")]
     Fetch(Fetch),
+    /// Answered when the parts are written. It belongs to no query.
+    #[prost(message, tag = "5")]
+    Compact(Compact),
 }
 
 #[derive(Message)]
 struct Frame {
-    #[prost(oneof = "Request", tags = "1, 2, 3, 4")]
+    #[prost(oneof = "Request", tags = "1, 2, 3, 4, 5")]
     request: Option<Request>,
 }
 
@@ -81,11 +90,26 @@ pub(crate) struct Open {
     /// The worker's share for each scan of those stages, from left to right.
     #[prost(message, repeated, tag = "8")]
     pub scans: Vec<TableRows>,
+    /// The same for their scans of files.
+    #[prost(message, repeated, tag = "9")]
+    pub files: Vec<FileShare>,
+    /// Set if the last stage writes its rows.
+    #[prost(message, optional, tag = "10")]
+    pub load: Option<LoadMessage>,
+}
+
+/// Asks a node to merge parts.
+#[derive(Message)]
+pub(crate) struct Compact {
+    #[prost(string, tag = "1")]
+    pub version: String,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub request: Bytes,
 }
 
 /// All nodes of a query must hash keys alike, which depends on the processor too.
 pub(crate) fn describe_version(database: &Database) -> String {
-    format!("{} {}", database.options.version, std::env::consts::ARCH)
+    format!("{} {REVISION} {}", database.options.version, std::env::consts::ARCH)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, prost::Enumeration)]
@@ -266,6 +290,34 @@ impl Fetch {
 pub(crate) struct Report {
     #[prost(message, repeated, tag = "1")]
     pub tasks: Vec<TaskReport>,
+    /// What it has noticed in its files.
+    #[prost(message, repeated, tag = "2")]
+    pub warnings: Vec<Warning>,
+}
+
+#[derive(Message)]
+pub(crate) struct Warning {
+    #[prost(string, tag = "1")]
+    code: String,
+    #[prost(string, tag = "2")]
+    message: String,
+    #[prost(string, optional, tag = "3")]
+    detail: Option<String>,
+    #[prost(string, optional, tag = "4")]
+    hint: Option<String>,
+}
+
+impl From<Notice> for Warning {
+    fn from(Notice { severity: _, code, message, detail, hint }: Notice) -> Warning {
+        Warning { code: code.to_string(), message, detail, hint }
+    }
+}
+
+impl Warning {
+    pub(crate) fn into_notice(self) -> Option<Notice> {
+        let Warning { code, message, detail, hint } = self;
+        (code.len() == 5).then(|| Notice { detail, hint, ..Notice::warning(SqlState::new(&code), message) })
+    }
 }
 
 #[derive(Clone, Copy, Message)]

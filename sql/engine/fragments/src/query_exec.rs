@@ -1,9 +1,10 @@
-//! The root of a distributed plan, which runs the query again if a node fails before rows have been returned.
+//! The root of a distributed plan, which runs the query again if a node fails.
 
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 
+use arrow::array::RecordBatch;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{Result, Statistics};
 use datafusion::execution::memory_pool::MemoryConsumer;
@@ -19,92 +20,211 @@ use parking_lot::Mutex;
 use sightline_context::error::from_datafusion;
 use sightline_functions::error::to_datafusion;
 use sightline_plan::interrupt::make_interruptible;
+use sightline_storage::cluster::NodeId;
 use sightline_storage::table::memory::held_bytes;
-use sightline_types::error::Error;
+use sightline_storage::table::partition::is_too_scattered;
+use sightline_types::error::{Error, SqlState};
 
 use crate::coordinator::Attempt;
 use crate::home::Query;
+use crate::load::collect_parts;
+use crate::resume::ReturnedRows;
 use crate::runtime::build_properties;
 use crate::{Batches, Fragments, Plan};
 
-/// A result is held back up to this size. Once rows are passed on, the query cannot run again.
+/// A result is held back up to this size, so that running it again needs no comparison of rows.
 const HELD_BYTES_MAX: usize = 16 << 20;
 /// SQLSTATE classes that blame a node rather than the query.
 const NODE_ERRORS: [&str; 6] = ["08", "53", "54", "57", "58", "XX"];
+/// In a load, so do those of a node's own access to a bucket.
+const ACCESS_ERRORS: [&str; 3] = ["28", "42", "55"];
+const QUOTA_EXCEEDED: SqlState = SqlState::new("53400");
 
 #[derive(Clone)]
 pub(crate) struct DistributedQueryExec {
     query: Arc<Query>,
-    first: Arc<Attempt>,
-    /// Of the first attempt: the home's own plan, and then its task of each stage.
-    plans: Vec<Plan>,
+    first: Planned,
+    /// The attempt that has ended the query, unless that was the first.
+    last: Arc<OnceLock<Planned>>,
     /// Why the query has run again, and where.
     retries: Arc<Mutex<Vec<String>>>,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
 }
 
-impl DistributedQueryExec {
-    pub(crate) fn new(query: Query, first: Attempt, plans: Vec<Plan>) -> DistributedQueryExec {
-        let (query, first, properties) = (Arc::new(query), Arc::new(first), build_properties(plans[0].schema(), 1));
-        DistributedQueryExec { query, first, plans, retries: Arc::default(), properties, metrics: Default::default() }
+#[derive(Clone)]
+struct Planned {
+    /// None for the home alone.
+    attempt: Option<Arc<Attempt>>,
+    /// The home's own plan, and then its task of each stage.
+    plans: Vec<Plan>,
+    is_load: bool,
+}
+
+impl Planned {
+    fn new(attempt: Attempt, plans: Vec<Plan>) -> Planned {
+        let is_load = attempt.lease.lock().is_some();
+        Planned { attempt: Some(Arc::new(attempt)), plans, is_load }
     }
 
-    /// Each further attempt has fewer nodes, and the last has only the home.
-    async fn run_attempts(self, context: Arc<TaskContext>) -> Result<Batches> {
-        let (ctx, mut excluded) = (&self.query.ctx, Vec::new());
-        let mut next = Some((self.first.clone(), self.plans.clone()));
-        while let Some((attempt, plans)) = next.take() {
-            let started = attempt.start(ctx, &plans, context.clone()).await;
-            let cause = match hold_back(started, &context).await {
-                Ok(rows) => return Ok(rows),
-                Err(cause) => cause,
-            };
-            ctx.limits.check().map_err(to_datafusion)?;
-            tracing::debug!(code = %cause.code(), "a distributed query runs again");
-            Fragments::of(&ctx.database).retried.fetch_add(attempt.requests.len() as u64, Ordering::Relaxed);
-            let failed = attempt.failed.lock().clone();
-            excluded.extend(&failed);
-            if !failed.is_empty()
-                && let Some((attempt, plans)) = self.query.try_plan(&excluded).await
-            {
-                let plans = plans.into_iter().map(|plan| make_interruptible(ctx, plan)).collect::<Result<_>>()?;
-                next = Some((Arc::new(attempt), plans));
-            }
-            let place = next.as_ref().map_or("the home alone".to_owned(), |(attempt, _)| {
-                format!("nodes {}", attempt.nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
-            });
-            self.retries.lock().push(format!("{}; then on {place}", cause.message()));
+    /// Whether another attempt might not have this error.
+    fn may_avoid(&self, error: &Error) -> bool {
+        let code = error.code();
+        let class = &code.as_str()[..2];
+        match self.is_load {
+            true if code == QUOTA_EXCEEDED || is_too_scattered(error) => false,
+            true => NODE_ERRORS.contains(&class) || ACCESS_ERRORS.contains(&class),
+            false => self.attempt.is_some() && NODE_ERRORS.contains(&class),
         }
-        let plan = self.query.plan_locally().await.map_err(to_datafusion)?;
-        Ok(execute_stream(make_interruptible(ctx, plan)?, context)?.boxed())
     }
 }
 
-/// Reads the first rows ahead. Returns an error only if it is a node's, and all rows can still be taken back.
-async fn hold_back(started: Result<Batches, Error>, context: &TaskContext) -> Result<Batches, Error> {
-    let mut rows = started.unwrap_or_else(|error| stream::iter([Err(to_datafusion(error))]).boxed());
-    let (reservation, mut held) =
-        (MemoryConsumer::new("distributed result").register(context.memory_pool()), Vec::new());
-    let rest = loop {
-        match rows.try_next().await.map_err(from_datafusion) {
-            Ok(Some(batch)) => {
-                let has_room = reservation.try_grow(held_bytes(&batch) as usize).is_ok();
-                held.push(batch);
-                if !has_room || reservation.size() > HELD_BYTES_MAX {
-                    break rows;
+impl DistributedQueryExec {
+    pub(crate) fn new(query: Query, first: Attempt, plans: Vec<Plan>) -> DistributedQueryExec {
+        let first = Planned::new(first, plans);
+        let properties = build_properties(if first.is_load { query.schema() } else { first.plans[0].schema() }, 1);
+        let (query, last, retries) = (Arc::new(query), Arc::default(), Arc::default());
+        DistributedQueryExec { query, first, last, retries, properties, metrics: Default::default() }
+    }
+
+    fn find_shown(&self) -> &Planned {
+        self.last.get().unwrap_or(&self.first)
+    }
+}
+
+/// One execution of the query. Each further attempt has fewer nodes, and the last has only the home.
+struct Run {
+    exec: DistributedQueryExec,
+    context: Arc<TaskContext>,
+    current: Planned,
+    excluded: Vec<NodeId>,
+    /// Those of the current attempt, once it has started.
+    rows: Option<Batches>,
+    returned: Returned,
+}
+
+/// What the client has got.
+enum Returned {
+    Nothing,
+    Known(Box<ReturnedRows>),
+    /// The query cannot run again, or will not have to.
+    Unknown,
+}
+
+impl Run {
+    async fn next_batch(&mut self) -> Result<Option<RecordBatch>, Error> {
+        loop {
+            let next = match &mut self.rows {
+                Some(rows) => rows.try_next().await.map_err(from_datafusion),
+                None => match Box::pin(self.start_attempt()).await {
+                    Ok(Some(rows)) => {
+                        self.rows = Some(rows);
+                        continue;
+                    }
+                    Ok(None) => return Err(report_other_rows()),
+                    Err(error) => Err(error),
+                },
+            };
+            match next {
+                Ok(Some(batch)) => {
+                    if let Returned::Known(returned) = &mut self.returned
+                        && (self.current.attempt.is_none() || returned.add(&batch).is_err())
+                    {
+                        self.returned = Returned::Unknown;
+                    }
+                    return Ok(Some(batch));
                 }
+                Ok(None) => {
+                    if !self.exec.retries.lock().is_empty() {
+                        self.exec.last.get_or_init(|| self.current.clone());
+                    }
+                    return Ok(None);
+                }
+                Err(error) if self.current.may_avoid(&error) && !matches!(self.returned, Returned::Unknown) => {
+                    self.rows = None;
+                    Box::pin(self.plan_again(&error)).await?;
+                }
+                Err(error) => return Err(error),
             }
-            Ok(None) => break stream::empty().boxed(),
-            Err(error) if NODE_ERRORS.contains(&&error.code().as_str()[..2]) => return Err(error),
-            Err(error) => break stream::iter([Err(to_datafusion(error))]).boxed(),
         }
-    };
-    let held = stream::iter(held).map(move |batch| {
-        reservation.shrink((held_bytes(&batch) as usize).min(reservation.size()));
-        Ok(batch)
-    });
-    Ok(held.chain(rest).boxed())
+    }
+
+    /// Returns the rows that the client has yet to get; none if this attempt lacks some that it has got.
+    async fn start_attempt(&mut self) -> Result<Option<Batches>, Error> {
+        let (Query { ctx, source, .. }, plans) = (&*self.exec.query, &self.current.plans);
+        let rows = match &self.current.attempt {
+            None => execute_stream(plans[0].clone(), self.context.clone()).map_err(from_datafusion)?.boxed(),
+            Some(attempt) => {
+                let lease = attempt.lease.lock().take();
+                let rows = attempt.start(ctx, plans, self.context.clone()).await?;
+                if let Some((lease, destination)) = lease.zip(source.destination.as_ref()) {
+                    collect_parts(ctx, destination, &attempt.nodes, lease, rows).await?;
+                    return Ok(Some(stream::empty().boxed()));
+                }
+                rows
+            }
+        };
+        match &mut self.returned {
+            Returned::Known(returned) => returned.skip_returned(rows).await.map_err(from_datafusion),
+            _ if self.current.attempt.is_none() => Ok(Some(rows)),
+            _ => self.hold_back(rows).await.map(Some),
+        }
+    }
+
+    /// Reads the first rows ahead. Returns an error only if it is a node's.
+    async fn hold_back(&mut self, mut rows: Batches) -> Result<Batches, Error> {
+        let (reservation, mut held) =
+            (MemoryConsumer::new("distributed result").register(self.context.memory_pool()), Vec::new());
+        let (rest, returned) = loop {
+            match rows.try_next().await.map_err(from_datafusion) {
+                Ok(Some(batch)) => {
+                    let has_room = reservation.try_grow(held_bytes(&batch) as usize).is_ok();
+                    held.push(batch);
+                    if !has_room || reservation.size() > HELD_BYTES_MAX {
+                        break (rows, Returned::Known(Box::new(ReturnedRows::new(&self.context))));
+                    }
+                }
+                Ok(None) => break (stream::empty().boxed(), Returned::Unknown),
+                Err(error) if self.current.may_avoid(&error) => return Err(error),
+                Err(error) => break (stream::iter([Err(to_datafusion(error))]).boxed(), Returned::Unknown),
+            }
+        };
+        self.returned = returned;
+        let held = stream::iter(held).map(move |batch| {
+            reservation.shrink((held_bytes(&batch) as usize).min(reservation.size()));
+            Ok(batch)
+        });
+        Ok(held.chain(rest).boxed())
+    }
+
+    async fn plan_again(&mut self, cause: &Error) -> Result<(), Error> {
+        let (query, attempt) = (&self.exec.query, self.current.attempt.take().expect("the home alone does not retry"));
+        query.ctx.limits.check()?;
+        tracing::debug!(code = %cause.code(), "a distributed query runs again");
+        Fragments::of(&query.ctx.database).retried.fetch_add(attempt.requests.len() as u64, Ordering::Relaxed);
+        let failed = attempt.failed.lock().clone();
+        self.excluded.extend(&failed);
+        // Nodes would write the rows that have been returned a second time.
+        let may_load = matches!(self.returned, Returned::Nothing);
+        let next = if failed.is_empty() { None } else { query.try_plan(&self.excluded, may_load).await };
+        self.current = match next {
+            Some((attempt, plans)) => Planned::new(attempt, plans),
+            None => Planned { attempt: None, plans: vec![query.plan_locally().await?], is_load: false },
+        };
+        for plan in &mut self.current.plans {
+            *plan = make_interruptible(&query.ctx, plan.clone()).map_err(from_datafusion)?;
+        }
+        let place = self.current.attempt.as_ref().map_or("the home alone".to_owned(), |attempt| {
+            format!("nodes {}", attempt.nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+        });
+        self.exec.retries.lock().push(format!("{}; then on {place}", cause.message()));
+        Ok(())
+    }
+}
+
+fn report_other_rows() -> Error {
+    Error::new(SqlState::CONNECTION_FAILURE, "a node was lost, and the query returned other rows when it ran again")
+        .hint("Run the query again.")
 }
 
 impl fmt::Debug for DistributedQueryExec {
@@ -115,7 +235,9 @@ impl fmt::Debug for DistributedQueryExec {
 
 impl DisplayAs for DistributedQueryExec {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "DistributedQueryExec: nodes={}, stages={}", self.first.nodes.len(), self.first.links.len())?;
+        let attempt = self.find_shown().attempt.as_ref();
+        let (nodes, stages) = attempt.map_or((1, 0), |attempt| (attempt.nodes.len(), attempt.links.len()));
+        write!(f, "DistributedQueryExec: nodes={nodes}, stages={stages}")?;
         self.retries.lock().iter().try_for_each(|reason| write!(f, " (ran again: {reason})"))
     }
 }
@@ -134,7 +256,11 @@ impl ExecutionPlan for DistributedQueryExec {
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
         let metrics = BaselineMetrics::new(&self.metrics, partition);
-        let rows = stream::once(Box::pin(self.clone().run_attempts(context))).try_flatten();
+        let (exec, current, returned) = (self.clone(), self.first.clone(), Returned::Nothing);
+        let run = Box::new(Run { exec, context, current, excluded: Vec::new(), rows: None, returned });
+        let rows = stream::try_unfold(run, |mut run| async move {
+            Ok(run.next_batch().await.map_err(to_datafusion)?.map(|batch| (batch, run)))
+        });
         Ok(Box::pin(RecordBatchStreamAdapter::new(
             self.schema(),
             rows.map_ok(move |rows| rows.record_output(&metrics)),
@@ -142,15 +268,19 @@ impl ExecutionPlan for DistributedQueryExec {
     }
 
     fn children(&self) -> Vec<&Plan> {
-        self.plans.iter().collect()
+        self.find_shown().plans.iter().collect()
     }
 
     fn with_new_children(self: Arc<Self>, plans: Vec<Plan>) -> Result<Plan> {
-        Ok(Arc::new(DistributedQueryExec { plans, ..DistributedQueryExec::clone(&self) }))
+        let first = Planned { plans, ..self.first.clone() };
+        Ok(Arc::new(DistributedQueryExec { first, ..DistributedQueryExec::clone(&self) }))
     }
 
     fn statistics_from_inputs(&self, _: &[Arc<Statistics>], _: &StatisticsArgs) -> Result<Arc<Statistics>> {
-        StatisticsContext::new().compute(self.plans[0].as_ref(), &StatisticsArgs::new())
+        match self.first.is_load {
+            true => Ok(Arc::new(Statistics::new_unknown(&self.schema()))),
+            false => StatisticsContext::new().compute(self.first.plans[0].as_ref(), &StatisticsArgs::new()),
+        }
     }
 
     fn properties(&self) -> &Arc<PlanProperties> {

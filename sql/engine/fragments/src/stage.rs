@@ -74,6 +74,10 @@ impl StageInput {
         wrap_extension(self.clone())
     }
 
+    pub(crate) fn find_operator(&self) -> Result<Plan> {
+        self.operator.get().cloned().ok_or_else(|| internal_datafusion_err!("a stage is not planned yet"))
+    }
+
     pub(crate) fn set_operator(&self, operator: Plan) {
         assert!(self.operator.set(operator).is_ok(), "a stage is planned once");
     }
@@ -144,8 +148,7 @@ impl ExtensionPlanner for InputPlanner {
         _: &PhysicalPlanningContext,
     ) -> Result<Option<Plan>> {
         let Some(input) = node.as_any().downcast_ref::<StageInput>() else { return Ok(None) };
-        let operator = input.operator.get().ok_or_else(|| internal_datafusion_err!("a stage is not planned yet"))?;
-        rename_columns(operator.clone(), &input.schema).map(Some)
+        rename_columns(input.find_operator()?, &input.schema).map(Some)
     }
 }
 

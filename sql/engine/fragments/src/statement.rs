@@ -6,6 +6,7 @@ use sightline_context::login::Login;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, LazyLock};
 
+use datafusion::catalog::TableProvider;
 use datafusion::logical_expr::LogicalPlan;
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast;
@@ -33,6 +34,9 @@ use crate::protocol::{Open, Setting, Statement, decode_values, encode_values, in
 
 /// Planning a longer text moves the thread's other tasks away first.
 const LONG_TEXT_BYTES: usize = 512;
+
+/// Relations of files that the text need not open again, by their names.
+pub(crate) type OpenedFiles = Vec<(String, Arc<dyn TableProvider>)>;
 
 /// `source` is given if workers are to plan it.
 pub(crate) fn describe_statement(
@@ -72,22 +76,33 @@ pub(crate) async fn plan_at_home(
     ctx: &QueryContext,
     committed: &Arc<TenantSnapshot>,
     source: &Source,
+    opened_files: OpenedFiles,
 ) -> Result<Option<LogicalPlan>> {
     if has_signed_names(&source.statement.text) {
         return Ok(None);
     }
     let parsed = parse_text(&ctx.database, &source.statement.text)?;
-    let ctx = Arc::new(QueryContext { given: Vec::new(), done: None, ..ctx.with_snapshot(committed.clone(), None) });
+    let ctx = Arc::new(QueryContext {
+        given: Vec::new(),
+        done: None,
+        opened_files,
+        ..ctx.with_snapshot(committed.clone(), None)
+    });
     plan_text(&ctx, &parsed, &source.types, source.parameters.clone()).await
 }
 
 /// Plans another node's statement; none if it has no text or needs the session.
-pub(crate) async fn plan_on_worker(ctx: &Arc<QueryContext>, statement: &Statement) -> Result<Option<LogicalPlan>> {
+pub(crate) async fn plan_on_worker(
+    ctx: &Arc<QueryContext>,
+    statement: &Statement,
+    opened_files: OpenedFiles,
+) -> Result<Option<LogicalPlan>> {
     if statement.text.is_empty() {
         return Ok(None);
     }
     let types = statement.parameter_types.iter().map(|name| SqlType::parse(name).ok_or_else(invalid_message));
     let types = types.collect::<Result<Vec<_>>>()?;
+    let ctx = &Arc::new(QueryContext { opened_files, ..ctx.with_snapshot(ctx.snapshot.clone(), None) });
     plan_text(ctx, &*parse_text(&ctx.database, &statement.text)?, &types, decode_values(&statement.parameters)?).await
 }
 
@@ -220,6 +235,7 @@ pub(crate) fn open_context(
         long: statement.text.len() > LONG_TEXT_BYTES,
         written: None,
         given: Vec::new(),
+        opened_files: Vec::new(),
         done: None,
         view_bytes: Arc::default(),
         timed: AtomicBool::new(false),

@@ -17,6 +17,7 @@ use sightline_macros::async_impl;
 use sightline_plan::refine::{list_node_planners, prepare_for_execution};
 
 use crate::Plan;
+use crate::load::{Load, WriteExec};
 use crate::runtime::input_exec::StageInputExec;
 use crate::runtime::link::Link;
 use crate::runtime::stage_exec::StageExec;
@@ -31,12 +32,13 @@ pub(crate) struct Task {
 }
 
 /// Plans the stage that follows `earlier`. `plan` is its plan with this node's shares, if this node runs it. A worker is
-/// told the `schema` of its rows.
+/// told the `schema` of its rows. With a `load`, it writes them.
 pub(crate) async fn plan_task(
     stage: &Stage,
     earlier: &[Arc<Stage>],
     plan: Option<LogicalPlan>,
     schema: Option<SchemaRef>,
+    load: Option<&Arc<Load>>,
     state: &SessionState,
 ) -> Result<Task> {
     let (rows, merge) = match plan {
@@ -46,6 +48,7 @@ pub(crate) async fn plan_task(
         Some(plan) => (Some(state.query_planner().create_physical_plan(&plan, state).await?), None),
         None => (None, None),
     };
+    let rows = rows.map(|rows| load.iter().fold(rows, |rows, &load| Arc::new(WriteExec::new(load.clone(), rows))));
     let own = rows.as_ref().map(|rows| allow_nulls(&rows.schema()));
     let list_types = |schema: &Schema| Vec::from_iter(schema.fields().iter().map(|field| field.data_type().clone()));
     let schema = schema.or(own.clone()).filter(|schema| own.is_none_or(|own| list_types(&own) == list_types(schema)));

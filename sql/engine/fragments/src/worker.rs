@@ -1,4 +1,4 @@
-//! Answers the requests of other nodes: to take part in a query, and for the rows of a task.
+//! Answers the requests of other nodes: to take part in a query, for the rows of a task, and to merge parts.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -25,10 +25,11 @@ use sightline_types::error::{Error, Result, SqlState};
 use crate::Fragments;
 use crate::codec::functions::Functions;
 use crate::codec::plan::PlanDecoder;
-use crate::protocol::{Fetch, Open, Report, Request, Response, describe_version, encode_batch, invalid_message};
+use crate::maintenance::serve_compaction;
+use crate::protocol::{Fetch, Open, Request, Response, describe_version, encode_batch, invalid_message};
 use crate::runtime::channel::Traffic;
 use crate::runtime::execution::{Execution, ExecutionGuard, report_end};
-use crate::statement::{catch_up, open_context, plan_on_worker};
+use crate::statement::{OpenedFiles, catch_up, open_context, plan_on_worker};
 use crate::tables::restore_table;
 use crate::task::{Task, plan_task};
 use crate::transport::{Channel, FRAME_BYTES_MAX};
@@ -45,6 +46,7 @@ pub async fn serve_request(database: &Arc<Database>, request: &[u8], channel: &m
     let last = match Request::from_frame(request)? {
         Request::Open(open) => Box::pin(serve_query(database, &open, request.len(), channel)).await?,
         Request::Fetch(fetch) => serve_rows(Fragments::of(database), &fetch, channel).await?,
+        Request::Compact(compact) => Box::pin(serve_compaction(database, &compact, channel)).await,
         Request::SetPlan(_) | Request::Finish(()) => return Err(invalid_message()),
     };
     channel.send(&last.encode()).await
@@ -74,9 +76,9 @@ async fn serve_query(
             // The task's readers get its error.
             Request::SetPlan(message) => drop(guard.0.set_plan(message).await),
             Request::Finish(()) => {
-                return Ok(Response::Done(Report { tasks: guard.0.list_reports() }.encode_to_vec().into()));
+                return Ok(Response::Done(guard.0.build_report().encode_to_vec().into()));
             }
-            Request::Open(_) | Request::Fetch(_) => return Err(invalid_message()),
+            Request::Open(_) | Request::Fetch(_) | Request::Compact(_) => return Err(invalid_message()),
         }
     }
 }
@@ -131,28 +133,40 @@ async fn start_execution(
     // The frame, the decoded request, and its hot rows.
     let reservation = MemoryConsumer::new("distributed request").register(&ctx.memory.pool());
     reservation.try_grow(3 * bytes).map_err(from_datafusion)?;
-    let planned = plan_on_worker(&ctx, &open.statement).await?;
+    let files = open.files.iter().map(|share| Ok((share.name.clone(), share.open(&ctx)?)));
+    let files = files.collect::<Result<Vec<_>>>()?;
+    let planned = plan_on_worker(&ctx, &open.statement, files.clone()).await?;
+    // The home has sent those of planning itself.
+    ctx.limits.0.notices.lock().clear();
     let functions = Functions::new(&ctx, planned.as_ref()).map_err(from_datafusion)?;
     let state = PlannerRuntime::of(database).ready(&ctx.settings, open.parallelism().into());
-    let planning = async { plan_tasks(&ctx, open, &functions, &state).await.map_err(from_datafusion) };
+    let planning = async { plan_tasks(&ctx, open, files, &functions, &state).await.map_err(from_datafusion) };
     let tasks = await_planning(&ctx, Box::pin(planning)).await?;
     let (nodes, context) = (open.nodes.iter().copied().map(NodeId).collect(), create_task(&ctx, &state)?);
     Ok((Execution::start(open.id, &ctx, nodes, tasks, context, Traffic::new(open.is_ordered)), reservation))
 }
 
 async fn plan_tasks(
-    ctx: &QueryContext,
+    ctx: &Arc<QueryContext>,
     open: &Open,
+    files: OpenedFiles,
     functions: &Functions,
     state: &CachedSessionState,
 ) -> PlanResult<Vec<Task>> {
     let restore = |rows| Ok(ctx.database.table(restore_table(&ctx.snapshot, rows)?, ctx.identity.tenant, &ctx.memory));
     let mut tables = open.scans.iter().map(restore).collect::<Result<Vec<_>>>().map_err(to_datafusion)?.into_iter();
-    let (mut stages, mut tasks) = (Vec::new(), Vec::new());
+    let (mut stages, mut tasks, mut files) = (Vec::new(), Vec::new(), files.into_iter().map(|(_, files)| files));
+    let load = open.load.as_ref().map(|load| load.to_load(ctx).map(Arc::new)).transpose().map_err(to_datafusion)?;
     for message in &open.stages {
-        let (stage, schema) = message.to_stage(&mut PlanDecoder { functions, stages: &stages, tables: &mut tables })?;
+        let (stage, schema) = message.to_stage(&mut PlanDecoder {
+            functions,
+            stages: &stages,
+            tables: &mut tables,
+            files: &mut files,
+        })?;
         let plan = stage.is_spread.then(|| attach_key_expressions(ctx, stage.plan.clone())).transpose()?;
-        let mut task = plan_task(&stage, &stages, plan, Some(schema), &state.state).await?;
+        let load = load.as_ref().filter(|_| stages.len() + 1 == open.stages.len());
+        let mut task = plan_task(&stage, &stages, plan, Some(schema), load, &state.state).await?;
         task.plan = task.plan.map(|plan| make_interruptible(ctx, plan)).transpose()?;
         tasks.push(task);
         stages.push(Arc::new(stage));

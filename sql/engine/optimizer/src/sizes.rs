@@ -4,6 +4,7 @@ use datafusion::execution::session_state::SessionState;
 use datafusion::logical_expr::utils::grouping_set_to_exprlist;
 use datafusion::logical_expr::{Aggregate, Join, JoinType, LogicalPlan};
 use sightline_context::query::QueryContext;
+use sightline_plan::distribute::find_files;
 use sightline_plan::protect::barrier::Barrier;
 
 use crate::estimate::{Estimate, Evidence, estimate_fanout, estimate_width};
@@ -11,6 +12,8 @@ use crate::{SizeHint, TopRows};
 
 /// The assumed size of a source that is no table.
 const UNKNOWN_ROWS: f64 = 1000.0;
+/// The assumed size of a row in a file.
+const FILE_ROW_BYTES: f64 = 50.0;
 /// The assumed number of values of a computed key, such as a time bucket.
 const COMPUTED_KEY_VALUES: f64 = 100.0;
 
@@ -48,6 +51,9 @@ fn estimate_node<'a>(
         _ => [1.0; 2],
     };
     let estimate = match (node, &estimates[..]) {
+        (LogicalPlan::TableScan(scan), _) if let Some(files) = find_files(scan) => {
+            Some(Estimate::with_rows(files.count_bytes() as f64 / FILE_ROW_BYTES))
+        }
         (LogicalPlan::TableScan(scan), _) => Estimate::of_scan(ctx, state, scan, evidence),
         (_, [input]) if let Some(hint) = extension.and_then(|node| node.downcast_ref::<SizeHint>()) => {
             let mut hinted = input.clone();

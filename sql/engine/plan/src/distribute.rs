@@ -2,18 +2,23 @@
 
 use std::sync::Arc;
 
+use datafusion::common::tree_node::TreeNodeRecursion;
+use datafusion::datasource::DefaultTableSource;
 use datafusion::execution::TaskContext;
-use datafusion::logical_expr::LogicalPlan;
+use datafusion::logical_expr::{LogicalPlan, TableScan};
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast;
 use futures::future::BoxFuture;
 use sightline_context::query::QueryContext;
+use sightline_files::BucketFiles;
 use sightline_macros::boxed;
+use sightline_passes::walk::Walk;
 use sightline_syntax::parser::{Body, Statement};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
+use crate::destination::Destination;
 use crate::links;
 use crate::runtime::{CachedSessionState, Parallelism};
 use crate::{Planned, PlannerRuntime, effects, execute};
@@ -21,6 +26,8 @@ use crate::{Planned, PlannerRuntime, effects, execute};
 const SETTING: &str = "distributed_queries";
 /// A query of smaller tables takes about as long as asking another node.
 const TABLE_ROWS_MIN: u64 = 1_000_000;
+/// Loading so many bytes of a file takes about as long as a query takes for one row of a table.
+const FILE_BYTES_PER_ROW: u64 = 16;
 
 /// What another node needs to plan a query again.
 #[derive(Clone, Debug)]
@@ -30,6 +37,8 @@ pub struct Source {
     pub parameters: Vec<ScalarValue>,
     /// The query is distributed wherever that is possible, whatever it costs.
     pub is_forced: bool,
+    /// Set if other nodes may write its rows.
+    pub destination: Option<Arc<Destination>>,
 }
 
 impl Source {
@@ -45,7 +54,7 @@ impl Source {
             return None;
         }
         let (statement, types, parameters) = (statement.clone(), types.to_vec(), parameters.to_vec());
-        Some(Box::new(Source { statement, types, parameters, is_forced }))
+        Some(Box::new(Source { statement, types, parameters, is_forced, destination: None }))
     }
 
     /// Whether EXPLAIN shows the distributed plan. Under `regress` it does not, so that scripts see the plans of one node.
@@ -75,12 +84,18 @@ pub(crate) enum Origin {
         types: Vec<SqlType>,
         parameters: Vec<ScalarValue>,
         is_forced: bool,
+        destination: Option<Arc<Destination>>,
     },
 }
 
 impl Origin {
     /// Returns none if the query runs on this node alone.
-    pub(crate) fn new(ctx: &QueryContext, planned: &mut Planned, parameters: &[ScalarValue]) -> Option<Origin> {
+    pub(crate) fn new(
+        ctx: &QueryContext,
+        planned: &mut Planned,
+        parameters: &[ScalarValue],
+        destination: Option<Arc<Destination>>,
+    ) -> Option<Origin> {
         planned.source.take().map(Origin::Text).or_else(|| {
             let (query, is_forced) = (planned.query.take()?, read_mode(ctx)?);
             Some(Origin::Syntax {
@@ -88,6 +103,7 @@ impl Origin {
                 types: planned.parameters.clone(),
                 parameters: parameters.to_vec(),
                 is_forced,
+                destination,
             })
         })
     }
@@ -102,9 +118,9 @@ impl Origin {
     fn into_source(self, ctx: &QueryContext) -> Option<Box<Source>> {
         match self {
             Origin::Text(source) => Some(source),
-            Origin::Syntax { query, types, parameters, .. } => {
+            Origin::Syntax { query, types, parameters, is_forced: _, destination } => {
                 let statement = PlannerRuntime::of(&ctx.database).texts.parse(&query.to_string()).ok()?.pop()?;
-                Source::new(ctx, &statement, &types, &parameters)
+                Some(Box::new(Source { destination, ..*Source::new(ctx, &statement, &types, &parameters)? }))
             }
         }
     }
@@ -128,16 +144,38 @@ pub(crate) async fn plan_distributed(
     state: &Arc<CachedSessionState>,
 ) -> Option<Arc<dyn ExecutionPlan>> {
     let origin = origin?;
+    let is_load = matches!(origin, Origin::Syntax { destination: Some(_), .. });
+    let file_rows = if is_load { weigh_files(plan) } else { 0 };
     let rows_min = match origin.is_forced() {
-        true if ctx.settings.get("force_parallel_mode") != Some("serial") => 1,
-        _ if state.parallelism == Parallelism::Serial => return None,
-        _ => TABLE_ROWS_MIN,
+        _ if ctx.settings.get("force_parallel_mode") == Some("serial") => return None,
+        true => 1,
+        // Files are read in one partition, which keeps their order.
+        false if state.parallelism == Parallelism::Serial && file_rows == 0 => return None,
+        false => TABLE_ROWS_MIN,
     };
     // A distributed plan runs ahead of its reader, and again after a fault.
-    if execute::count_table_rows(plan).ok()? < rows_min || effects::plan_acts(plan).ok()? {
+    if execute::count_table_rows(plan).ok()? + file_rows < rows_min || effects::plan_acts(plan).ok()? {
         return None;
     }
     (links::get().distributor.0)(ctx, &*origin.into_source(ctx)?, plan, state).await
+}
+
+/// The files that a scan reads, if they can be divided among nodes.
+pub fn find_files(scan: &TableScan) -> Option<BucketFiles<'_>> {
+    let provider = &scan.source.downcast_ref::<DefaultTableSource>()?.table_provider;
+    BucketFiles::find(provider.as_ref()).filter(|files| files.count() > 1)
+}
+
+/// How many rows of a table are as much work as the plan's files that can be divided.
+pub fn weigh_files(plan: &LogicalPlan) -> u64 {
+    let mut rows = 0;
+    let walked = plan.apply(|node| {
+        if let LogicalPlan::TableScan(scan) = node {
+            rows += find_files(scan).map_or(0, |files| files.count_bytes().div_ceil(FILE_BYTES_PER_ROW));
+        }
+        Ok(TreeNodeRecursion::Continue)
+    });
+    walked.map_or(0, |_| rows)
 }
 
 /// Binds the parameters and finishes logical optimisation.

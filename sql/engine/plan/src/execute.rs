@@ -13,6 +13,7 @@ use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
 use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder};
 use datafusion::physical_plan::{ExecutionPlan, SendableRecordBatchStream, execute_stream};
 use datafusion::scalar::ScalarValue;
+use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
 use sightline_context::answer::RowStream;
 use sightline_context::audit::reads::may_need_event;
@@ -30,6 +31,7 @@ use sightline_types::sql_type::SqlType;
 
 use crate::audit::report_scans;
 use crate::cache::results::list_tables;
+use crate::destination::Destination;
 use crate::distribute::{Origin, Source, plan_distributed};
 use crate::interrupt::{await_planning, make_interruptible, run_planning};
 use crate::relation::as_of::PastTable;
@@ -40,10 +42,29 @@ use crate::{Planned, PlannerRuntime};
 ///
 /// # Errors
 /// 57014 once the statement is cancelled or `statement_timeout` is over, also from the stream.
+pub fn run(
+    ctx: &Arc<QueryContext>,
+    planned: Planned,
+    parameters: Vec<ScalarValue>,
+) -> BoxFuture<'_, Result<RowStream>> {
+    run_into(ctx, planned, parameters, None)
+}
+
+/// As [`run`]. If the nodes that compute the rows write them to the destination, the stream has none.
+///
+/// # Errors
+/// As [`run`]; from the stream also those of writing.
 #[boxed]
-pub async fn run(ctx: &Arc<QueryContext>, mut planned: Planned, parameters: Vec<ScalarValue>) -> Result<RowStream> {
+pub async fn run_into(
+    ctx: &Arc<QueryContext>,
+    mut planned: Planned,
+    parameters: Vec<ScalarValue>,
+    destination: Option<Arc<Destination>>,
+) -> Result<RowStream> {
     let results = &PlannerRuntime::of(&ctx.database).results;
-    let origin = Origin::new(ctx, &mut planned, &parameters);
+    // A result without its rows must not be cached.
+    planned.optimized = planned.optimized.filter(|_| destination.is_none());
+    let origin = Origin::new(ctx, &mut planned, &parameters, destination);
     // Hidden parameters tell apart the results of sessions that share a plan.
     let (kept, parameters) = (planned.is_optimized(), planned.with_hidden(parameters));
     // Cached results and direct pipelines bypass the check in `optimized`.
@@ -89,7 +110,7 @@ pub async fn explain(
     parameters: Vec<ScalarValue>,
     analyze: bool,
 ) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>)> {
-    let origin = Origin::new(ctx, &mut planned, &parameters).filter(|_| Source::is_explained(ctx));
+    let origin = Origin::new(ctx, &mut planned, &parameters, None).filter(|_| Source::is_explained(ctx));
     let (kept, parameters) = (planned.is_optimized(), planned.with_hidden(parameters));
     let running = optimized(ctx, planned.plan, &planned.columns, kept, parameters, origin, analyze);
     let (optimized, mut physical, task, parallelism) = ctx.limits.race(running).await??;

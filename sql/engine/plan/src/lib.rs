@@ -16,6 +16,7 @@ pub mod cache;
 pub mod chart;
 mod collation;
 mod datatype;
+pub mod destination;
 mod direct;
 pub mod distribute;
 pub mod effects;

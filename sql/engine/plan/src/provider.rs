@@ -156,6 +156,10 @@ impl ContextProvider for Provider<'_> {
         }
         if let Some(call) = sightline_files::Call::of_relation(name.table()).filter(|_| name.schema().is_none()) {
             self.ctx.limits.0.inputs.mark_unstable();
+            if let Some((_, table)) = self.ctx.opened_files.iter().find(|(opened, _)| opened == name.table()) {
+                self.ctx.mark_uncacheable();
+                return Ok(provider_as_source(table.clone()));
+            }
             // The beginnings of the files are read here.
             let table = run_blocking(true, || sightline_files::open(self.ctx, &call)).map_err(to_df)?;
             return Ok(provider_as_source(table));

@@ -1,7 +1,8 @@
 //! What this process knows about each part file, and the rule that decides whether one may be deleted.
 //!
 //! A file is *pinned* while a manifest or a snapshot holds it, and a *draft* from the moment it gets its name until it is
-//! discarded, removed from the manifest or outdated by a later term. Any other file is a *candidate* for deletion.
+//! discarded, removed from the manifest or outdated by a later term. A file that another node writes is held by its
+//! [lease](super::lease) while that is open. Any other file is a *candidate* for deletion.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, OnceLock, Weak};
@@ -12,7 +13,7 @@ use sightline_types::ids::{DATA_GROUPS, GroupId};
 use tokio::sync::Notify;
 
 use super::PartPeers;
-use super::name::{Origin, PartId, find_group};
+use super::name::{Origin, PartId, find_group, find_lease};
 use crate::PartMeta;
 
 /// The part files of a node in a cluster.
@@ -30,6 +31,8 @@ pub struct Ledger {
 struct State {
     pins: HashMap<String, Pin>,
     drafts: HashMap<String, (Origin, Stage)>,
+    /// The ids of the open leases.
+    leases: HashSet<u64>,
     candidates: HashMap<String, Candidate>,
     /// Listed parts that are not known to be on the local disk.
     unchecked: PathsByGroup,
@@ -117,7 +120,8 @@ pub enum Verdict {
 
 impl State {
     fn is_held(&self, path: &str) -> bool {
-        self.pins.contains_key(path) || self.drafts.contains_key(path)
+        let is_leased = || find_lease(path).is_some_and(|id| self.leases.contains(&id));
+        self.pins.contains_key(path) || self.drafts.contains_key(path) || is_leased()
     }
 
     fn add_candidate(&mut self, path: &str, reason: Reason) {
@@ -194,6 +198,28 @@ impl Ledger {
     pub fn advance<'a>(&self, paths: impl IntoIterator<Item = &'a str>, to: Stage) -> bool {
         let mut state = self.state.lock();
         paths.into_iter().all(|path| state.drafts.get_mut(path).map(|(_, stage)| *stage = to.max(*stage)).is_some())
+    }
+
+    /// Returns the id of a new lease.
+    pub(super) fn open_lease(&self) -> u64 {
+        // Each half of a uuid has some fixed bits.
+        let (high, low) = uuid::Uuid::new_v4().as_u64_pair();
+        self.state.lock().leases.insert(high ^ low);
+        high ^ low
+    }
+
+    pub(super) fn close_lease(&self, id: u64) {
+        self.state.lock().leases.remove(&id);
+    }
+
+    /// Makes finished drafts of the parts of an open lease.
+    pub(super) fn adopt_drafts(&self, origin: Origin, paths: impl Iterator<Item = String>) {
+        self.state.lock().drafts.extend(paths.map(|path| (path, (origin, Stage::Finished))));
+    }
+
+    /// Whether the path is that of a lease which this node has not open.
+    pub fn is_revoked(&self, path: &str) -> bool {
+        find_lease(path).is_some_and(|id| !self.state.lock().leases.contains(&id))
     }
 
     /// Ends the drafts that have not got past a stage.

@@ -4,13 +4,17 @@
 //! |---|---|
 //! | [`name`] | The group and the term in a part's path |
 //! | [`ledger`] | Who holds each file, and whether it may be deleted |
+//! | [`lease`] | Parts that other nodes write for the home |
 //! | [`files`] | The copies on this node's disk, as peers send and read them |
 //! | [`fetching`] | Reads of a part that is not here |
 
 pub mod fetching;
 pub mod files;
+pub mod lease;
 pub mod ledger;
 pub mod name;
+#[cfg(test)]
+mod simulation;
 #[cfg(test)]
 mod tests;
 

@@ -9,6 +9,9 @@ use crate::store::object_path;
 
 /// The longest path that is accepted from a peer, in bytes.
 const PATH_BYTES_MAX: usize = 4096;
+/// The hexadecimal digits of the uuid in a part's name, and of the lease's id that may follow it.
+const UUID_DIGITS: usize = 32;
+const LEASE_DIGITS: usize = 16;
 
 /// The tenure that wrote a part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +52,12 @@ pub fn find_group(path: &str) -> Option<GroupId> {
 pub fn find_tenant(path: &str) -> Option<TenantId> {
     let (tenant, _) = path.strip_prefix("cold/")?.split_once('/')?;
     tenant.parse().ok().map(TenantId)
+}
+
+/// The id of the [lease](super::lease) under which a part was written.
+pub fn find_lease(path: &str) -> Option<u64> {
+    let random = path.rsplit('/').next()?.split('-').nth(2)?;
+    u64::from_str_radix(random.get(UUID_DIGITS..).filter(|id| id.len() == LEASE_DIGITS)?, 16).ok()
 }
 
 /// The file of a part, with what is needed to verify a copy.

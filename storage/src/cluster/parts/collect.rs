@@ -168,11 +168,14 @@ async fn sweep_bucket(bucket: &Bucket, ledger: &Ledger, terms: &[GroupTerms]) ->
         let origin = Origin::parse(path)?;
         terms[origin.group.0 as usize].tenure.map(|tenure| (origin.term, tenure))
     };
-    let is_outdated = |path: &str| find_terms(path).is_some_and(|(written, tenure)| written < tenure);
+    let is_outdated = |path: &str| {
+        find_terms(path)
+            .is_some_and(|(written, tenure)| written < tenure || (written == tenure && ledger.is_revoked(path)))
+    };
     match abort_uploads(bucket, FOLDER, &is_outdated).await {
         Ok(0) => {}
-        Ok(uploads) => tracing::info!(uploads, "aborted uploads of earlier terms"),
-        Err(e) => tracing::warn!(error = %e, "uploads of earlier terms may be left in the bucket"),
+        Ok(uploads) => tracing::info!(uploads, "aborted uploads of earlier terms and leases"),
+        Err(e) => tracing::warn!(error = %e, "uploads of earlier terms and leases may be left in the bucket"),
     }
     let mut objects = bucket.objects.list(Some(&object_path(FOLDER)));
     while let Some(object) = objects.try_next().await? {

@@ -2,7 +2,7 @@
 //!
 //! The name of a part carries the term in which it was written, and only a command of that term may list it. So a part of an
 //! earlier term that the manifest lacks, once an entry of a later term is applied, will never be listed. About parts of the
-//! current term only their writer knows, which is the home.
+//! current term only the home knows, which has written them or given a [lease](sightline_parts::cluster::lease) for them.
 
 mod collect;
 mod prepare;

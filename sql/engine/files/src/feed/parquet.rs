@@ -36,7 +36,7 @@ impl ParquetReader {
     /// # Errors
     /// 22P04 for a damaged file, 42703 if it lacks a column, 0A000 for a column that cannot be read.
     pub fn open(root: &Root, path: &str, wanted: &WantedColumns, skipped: usize) -> Result<ParquetReader> {
-        let stored = detect(root.open(path)?, path, &mut Vec::new())?;
+        let (stored, _) = detect(root.open(path)?, path, &mut Vec::new())?;
         let names: Vec<&str> = stored.iter().map(|column| column.name.as_str()).collect();
         let fields = wanted.find_fields(&names, path)?;
         let mut roots: Vec<usize> = fields.iter().flatten().copied().collect();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::compute::SortOptions;
 use arrow::datatypes::Schema;
 use datafusion::common::{DFSchema, DFSchemaRef, NullEquality, Result};
-use datafusion::datasource::provider_as_source;
+use datafusion::datasource::{TableProvider, provider_as_source, source_as_provider};
 use datafusion::logical_expr::{
     Aggregate, Expr, Filter, Join, JoinConstraint, Limit, LogicalPlan, Projection, Sort, SortExpr, SubqueryAlias,
     TableScanBuilder, Union, Window, lit,
@@ -13,6 +13,7 @@ use datafusion::logical_expr::{
 use datafusion_proto::protobuf;
 use prost::Message;
 use serde::{Deserialize, Serialize};
+use sightline_files::BucketFiles;
 use sightline_optimizer::{SizeHint, TopRows};
 use sightline_plan::protect::barrier::Barrier;
 use sightline_scan::table::Table;
@@ -55,6 +56,10 @@ enum Operator {
         name: Vec<String>,
         projection: Option<Vec<usize>>,
         is_protected: bool,
+    },
+    Files {
+        name: Vec<String>,
+        projection: Option<Vec<usize>>,
     },
     Input {
         stage: usize,
@@ -164,6 +169,9 @@ fn describe_node(node: &LogicalPlan, stages: &[Arc<Stage>]) -> Result<(Operator,
             let (name, projection) = (scan.table_name.to_vec(), scan.projection.clone());
             (Operator::Scan { name, projection, is_protected: table.is_protected() }, scan.filters.clone())
         }
+        LogicalPlan::TableScan(scan) if BucketFiles::find(source_as_provider(&scan.source)?.as_ref()).is_some() => {
+            (Operator::Files { name: scan.table_name.to_vec(), projection: scan.projection.clone() }, Vec::new())
+        }
         LogicalPlan::Projection(list) => (Operator::Projection, list.expr.clone()),
         LogicalPlan::Filter(filter) => (Operator::Filter, vec![filter.predicate.clone()]),
         LogicalPlan::SubqueryAlias(alias) => (Operator::Alias { name: alias.alias.to_vec() }, Vec::new()),
@@ -214,6 +222,7 @@ pub(crate) struct PlanDecoder<'a> {
     pub stages: &'a [Arc<Stage>],
     /// For each scan, from left to right.
     pub tables: &'a mut dyn Iterator<Item = Arc<Table>>,
+    pub files: &'a mut dyn Iterator<Item = Arc<dyn TableProvider>>,
 }
 
 impl PlanDecoder<'_> {
@@ -237,6 +246,12 @@ impl PlanDecoder<'_> {
                 let source = provider_as_source(if is_protected { table.mark_protected() } else { table });
                 let mut scan = TableScanBuilder::new(name, source).build()?;
                 (scan.projection, scan.projected_schema, scan.filters) = (projection, schema, exprs);
+                LogicalPlan::TableScan(scan)
+            }
+            Operator::Files { name, projection } => {
+                let (name, files) = join_qualifier(&name).zip(self.files.next()).ok_or_else(damaged)?;
+                let mut scan = TableScanBuilder::new(name, provider_as_source(files)).build()?;
+                (scan.projection, scan.projected_schema) = (projection, schema);
                 LogicalPlan::TableScan(scan)
             }
             Operator::Input { stage } => self.stages.get(stage).ok_or_else(damaged)?.output.to_plan(),

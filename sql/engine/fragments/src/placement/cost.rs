@@ -35,12 +35,25 @@ const NETWORK_BYTE: f64 = 1.0;
 /// Hashing a row and copying it to its node's batch.
 const SHUFFLED_ROW: f64 = 8.0;
 const SHUFFLED_BYTE: f64 = 0.2;
+/// Fetching, parsing and converting a byte of a file.
+const FILE_BYTE: f64 = 10.0;
+/// Checking, encoding and uploading a row, and each of its bytes.
+const WRITTEN_ROW: f64 = 20.0;
+const WRITTEN_BYTE: f64 = 4.0;
 /// What the index of a hash join adds to each row.
 const INDEX_BYTES: f64 = 24.0;
 
 /// Finding the rows that pass the filters.
 pub(super) fn price_search(rows: f64, filters: &[Expr]) -> f64 {
     rows * (SCAN_ROW + price_expressions(filters))
+}
+
+pub(super) fn price_files(bytes: u64) -> f64 {
+    bytes as f64 * FILE_BYTE
+}
+
+pub(super) fn price_write(size: &NodeSize) -> f64 {
+    size.rows * (WRITTEN_ROW + size.width * WRITTEN_BYTE)
 }
 
 /// For each row.

@@ -21,9 +21,10 @@ use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
 use sightline_optimizer::{NodeSize, estimate_sizes, rewrite_shared_queries};
 use sightline_passes::walk::Walk;
+use sightline_plan::distribute::find_files;
 use sightline_storage::snapshot::TenantSnapshot;
 
-use self::cost::{QUERY, STAGE, price_exchange, price_node, price_search, strip_aliases};
+use self::cost::{QUERY, STAGE, price_exchange, price_files, price_node, price_search, price_write, strip_aliases};
 use crate::codec::functions::Functions;
 use crate::codec::plan::{build_limit, check_node};
 use crate::stage::{Exchange, Stage, StageInput, find_table};
@@ -36,6 +37,8 @@ const STAGES_MAX: usize = 48;
 const GAIN_MIN: f64 = 0.85;
 /// What an operator costs at the home if distribution is forced.
 const FORCED_PENALTY: f64 = 1e12;
+/// Fewer rows go through the log, and each node would write a tiny part.
+const WRITTEN_ROWS_MIN: f64 = 128.0 * 1024.0;
 /// Zone maps are not consulted for a smaller table.
 const PRUNED_ROWS_MIN: u64 = 100_000;
 
@@ -81,6 +84,7 @@ impl From<&NodeSize> for Traffic {
     }
 }
 
+#[derive(Clone, Copy)]
 pub(crate) struct Placer<'a> {
     pub ctx: &'a QueryContext,
     pub state: &'a SessionState,
@@ -90,6 +94,8 @@ pub(crate) struct Placer<'a> {
     pub is_forced: bool,
     /// Rows must come out as on one node, as far as that is possible.
     pub is_ordered: bool,
+    /// Files are divided only if the nodes also write the rows. Gathered rows would lose the order of the files.
+    pub divides_files: bool,
     /// None to assume that all expressions can be sent.
     pub functions: Option<&'a Functions>,
 }
@@ -105,6 +111,26 @@ impl Placer<'_> {
         };
         let root = rewrite_shared_queries(plan.clone(), &mut place).and_then(place)?;
         Ok((1..=STAGES_MAX).contains(&stages.len()).then_some((root, stages)))
+    }
+
+    /// Returns stages whose last one runs on every node and is to write its rows. None if the home should write them.
+    pub(crate) fn cut_load(&self, plan: &LogicalPlan) -> Result<Option<Vec<Arc<Stage>>>> {
+        let mut stages = Vec::new();
+        let plan = rewrite_shared_queries(plan.clone(), &mut |shared: LogicalPlan| {
+            let placed = self.place_query(&shared, DEPTH_MAX)?;
+            stages.extend(placed.stages);
+            Ok(placed.plan)
+        })?;
+        let size = estimate_sizes(self.ctx, self.state, &plan, DEPTH_MAX);
+        let Some(spread) = Placer { divides_files: true, ..*self }.place_node(&plan, &size, DEPTH_MAX)?.spread else {
+            return Ok(None);
+        };
+        let written = self.add_exchange(spread, Exchange::Gather, Traffic { rows: 0.0, ..(&size).into() });
+        let (gathered, writing) = (self.place_node(&plan, &size, DEPTH_MAX)?.home, price_write(&size));
+        let gains = written.cost + writing / (self.nodes as f64) < (gathered.cost + writing) * GAIN_MIN;
+        stages.extend(written.stages);
+        Ok((stages.len() <= STAGES_MAX && (self.is_forced || (gains && size.rows >= WRITTEN_ROWS_MIN)))
+            .then_some(stages))
     }
 
     fn place_query(&self, plan: &LogicalPlan, depth: usize) -> Result<Candidate> {
@@ -170,6 +196,12 @@ impl Placer<'_> {
 
     /// Returns the scan at the home, and the spread one. `work` is the cost of returning its rows.
     fn place_scan(&self, node: &LogicalPlan, scan: &TableScan, work: f64) -> Result<(Candidate, Option<Candidate>)> {
+        if let Some(files) = find_files(scan) {
+            let (cost, nodes) = (price_files(files.count_bytes()) + work, self.nodes.min(files.count()) as f64);
+            let can_spread = self.divides_files && scan.fetch.is_none() && self.is_portable(node);
+            let spread = can_spread.then(|| start_candidate(node, cost / nodes, None, true));
+            return Ok((start_candidate(node, cost, None, false), spread));
+        }
         let Some(table) = find_table(scan) else { return Ok((start_candidate(node, work, None, false), None)) };
         let snapshot = table.snapshot();
         let rows = match snapshot.rows() {
@@ -195,7 +227,7 @@ impl Placer<'_> {
         let place = |subquery: LogicalPlan| {
             let LogicalPlan::Subquery(mut subquery) = subquery else { return Ok(Transformed::no(subquery)) };
             if subquery.outer_ref_columns.is_empty() && !matches!(node, LogicalPlan::TableScan(_)) {
-                let placed = self.place_query(&subquery.subquery, depth)?;
+                let placed = Placer { divides_files: false, ..*self }.place_query(&subquery.subquery, depth)?;
                 subquery.subquery = Arc::new(placed.plan);
                 stages.extend(placed.stages);
             }

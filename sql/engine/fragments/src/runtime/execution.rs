@@ -27,7 +27,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::channel::{Resolver, Traffic, format_url};
 use super::task_exec::{TaskCodec, build_exchange};
-use crate::protocol::{Fetch, SetPlan, TaskReport};
+use crate::protocol::{Fetch, Report, SetPlan, TaskReport, Warning};
 use crate::stage::Exchange;
 use crate::task::Task;
 use crate::{Batches, Fragments, Plan};
@@ -37,7 +37,7 @@ type Outputs = Arc<Mutex<Vec<Option<SendableRecordBatchStream>>>>;
 
 pub(crate) struct Execution {
     pub id: u64,
-    pub(super) ctx: Arc<QueryContext>,
+    pub ctx: Arc<QueryContext>,
     /// Task `n` of a spread stage runs on node `n`. The home is the last.
     pub nodes: Vec<NodeId>,
     pub(super) tasks: Vec<Task>,
@@ -157,6 +157,12 @@ impl Execution {
             unread.into_iter().flatten().for_each(|mut rows| drop(rows.next().now_or_never()));
         });
         Ok(outputs)
+    }
+
+    /// On a worker: its last message.
+    pub(crate) fn build_report(&self) -> Report {
+        let warnings = std::mem::take(&mut *self.ctx.limits.0.notices.lock());
+        Report { tasks: self.list_reports(), warnings: warnings.into_iter().map(Warning::from).collect() }
     }
 
     /// What this node's tasks have returned, by the positions of their stages.

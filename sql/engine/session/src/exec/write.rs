@@ -3,13 +3,15 @@
 //! A batch comes in the columns of its source. [`Shape`] makes rows of the table of it: assignment casts, defaults for
 //! what is missing, NOT NULL and CHECK. The writer gathers them: few rows become one `Append` of the command, many go
 //! to parts while they come ([`BulkWriter`]) and the command only names the parts. Either way nothing is visible or
-//! durable before the command is, and all of it is then.
+//! durable before the command is, and all of it is then. In a cluster with a bucket, the nodes that compute the rows of a large query
+//! each write their own ([`ShareWriter`]), and the writer gets only the parts.
 
 mod distinct;
 pub mod expect;
 mod generated;
 pub(crate) mod route;
 mod shape;
+mod share;
 pub(crate) mod unique;
 
 use sightline_context::meter::{Metric, Size, estimate_batch_bytes};
@@ -22,23 +24,30 @@ use arrow::array::{Array, ArrayRef, RecordBatch, RecordBatchOptions};
 use arrow::compute::{concat_batches, filter, filter_record_batch};
 use arrow::datatypes::SchemaRef;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
+use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast;
+use sightline_context::answer::RowStream;
 use sightline_context::database::Database;
 use sightline_context::error::from_datafusion;
 use sightline_context::partition::{find_root, is_partitioned};
 use sightline_context::query::QueryContext;
+use sightline_plan::Planned;
+use sightline_plan::destination::{Destination, ProgressListener};
+use sightline_plan::execute::run_into;
 use sightline_storage::budget::Sizes;
 use sightline_storage::catalog::{IndexDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_storage::engine::Engine;
 use sightline_storage::table::memory::used_by_rows;
 use sightline_storage::table::{BULK_BUFFERS, BulkWriter, check_partitions};
+use sightline_types::column::Column;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::{ColumnId, IndexId, TenantId};
 
 use self::distinct::Distinct;
 use self::expect::{Screen, divert_rows, finish_screen, open_screen};
 pub(crate) use self::shape::{Shape, StoredRows, has_more_checks};
+pub use self::share::ShareWriter;
 use self::unique::Known;
 pub use crate::integrity::ddl::invalidate_broken_keys;
 use crate::session::PendingWrite;
@@ -76,6 +85,10 @@ pub struct TableWriter {
     /// Unique indexes that the rows were held against already.
     held: Vec<IndexId>,
     is_exclusive: bool,
+    /// Set if other nodes may write the rows instead.
+    destination: Option<Arc<Destination>>,
+    /// Of the rows that it has taken, as quotas count them.
+    metered_bytes: u64,
 }
 
 /// What a writer leaves for the transaction.
@@ -133,6 +146,8 @@ impl TableWriter {
             changed: None,
             held: Vec::new(),
             is_exclusive: false,
+            destination: None,
+            metered_bytes: 0,
         })
     }
 
@@ -212,6 +227,27 @@ impl TableWriter {
         self.shape.filter(condition)
     }
 
+    /// Runs the only query whose rows it gets, with `sources` as their columns. The caller writes the rows that the stream returns,
+    /// unchanged. There are none if the nodes that compute them have written them.
+    ///
+    /// # Errors
+    /// Those of running the query; from the stream also those of [`write`](TableWriter::write).
+    #[boxed]
+    pub async fn run_source(
+        &mut self,
+        ctx: &Arc<QueryContext>,
+        (planned, parameters): (Planned, Vec<ScalarValue>),
+        sources: &[Column],
+        report_progress: ProgressListener,
+    ) -> Result<RowStream> {
+        if self.database.engine.has_leases() && self.screen.is_none() && planned.query.is_some() {
+            let mapping = self.shape.to_mapping(&planned.columns, sources)?;
+            self.destination =
+                mapping.map(|mapping| Arc::new(Destination::new(mapping, self.table.clone(), report_progress)));
+        }
+        run_into(ctx, planned, parameters, self.destination.clone()).await
+    }
+
     /// The rows that it has taken so far.
     pub fn rows(&self) -> u64 {
         self.rows
@@ -269,7 +305,12 @@ impl TableWriter {
         if self.partition.is_some() {
             rows = route::reorder_columns(&rows, self.schema.clone())?;
         }
-        self.ctx.limits.meter().charge(Metric::WrittenBytes, estimate_batch_bytes(&rows))?;
+        let (meter, metered) = (self.ctx.limits.meter(), estimate_batch_bytes(&rows));
+        self.metered_bytes += metered;
+        match &self.destination {
+            Some(destination) => destination.charge_total(meter, self.metered_bytes)?,
+            None => meter.charge(Metric::WrittenBytes, metered)?,
+        }
         let bytes = rows.get_array_memory_size() as u64;
         self.rows += rows.num_rows() as u64;
         if let Some(bulk) = &mut self.bulk {
@@ -315,15 +356,7 @@ impl TableWriter {
     /// A writer of parts with buffers as large as there is memory for.
     fn bulk_writer(&mut self) -> Result<BulkWriter> {
         let engine = self.database.engine.clone();
-        // Large buffers make large parts; with little memory left smaller ones do, too. The step to parts lets memory go, so the
-        // pages that the system has not got back yet do not count here.
-        let mut buffer = Sizes::new(engine.memory().limit()).load_buffer;
-        while let Err(e) = reserve(&self.buffers, (buffer * BULK_BUFFERS).saturating_sub(self.bytes)) {
-            if buffer <= BUFFER_MIN {
-                return Err(e);
-            }
-            buffer /= 2;
-        }
+        let buffer = reserve_buffers(&engine, &self.buffers, self.bytes)?;
         Ok(engine.bulk_writer(self.tenant, self.table.clone()).with_buffer_bytes(buffer))
     }
 
@@ -394,6 +427,14 @@ impl TableWriter {
     /// As for [`finish`](TableWriter::finish).
     pub(crate) async fn finish_unchecked(mut self) -> Result<Written> {
         let (table, version) = (self.table.id, self.table.version);
+        let lease = self.destination.take().and_then(|destination| destination.lease.lock().take());
+        if let Some(lease) = lease {
+            assert_eq!(self.rows, 0, "a query whose nodes write its rows returns none");
+            let parts = lease.finish().await?;
+            let rows = parts.iter().map(|part| part.rows).sum();
+            let ops = Vec::from_iter((rows > 0).then_some(Op::AddParts { table, version, parts }));
+            return Ok(Written::new(rows, PendingWrite { ops, ..PendingWrite::default() }));
+        }
         if let Some(bulk) = self.bulk.take() {
             let parts = bulk.finish().await?;
             let ops = vec![Op::AddParts { table, version, parts }];
@@ -410,6 +451,20 @@ impl TableWriter {
         let ops = vec![Op::Append { table, version, rows }];
         Ok(Written::new(self.rows, PendingWrite { ops, bytes, reservation: Some(self.reservation) }))
     }
+}
+
+/// Reserves the buffers of a load, of which `held` bytes are reserved elsewhere, and returns the size of one.
+fn reserve_buffers(engine: &Engine, buffers: &MemoryReservation, held: u64) -> Result<u64> {
+    // Large buffers make large parts; with little memory left smaller ones do, too. The step to parts lets memory go, so the
+    // pages that the system has not got back yet do not count here.
+    let mut buffer = Sizes::new(engine.memory().limit()).load_buffer;
+    while let Err(e) = reserve(buffers, (buffer * BULK_BUFFERS).saturating_sub(held)) {
+        if buffer <= BUFFER_MIN {
+            return Err(e);
+        }
+        buffer /= 2;
+    }
+    Ok(buffer)
 }
 
 fn consumer(table: &TableDef) -> MemoryConsumer {

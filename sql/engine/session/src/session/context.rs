@@ -94,6 +94,7 @@ impl Session {
             given: Vec::new(),
             done: None,
             timed: AtomicBool::new(false),
+            opened_files: Vec::new(),
             by_oid: ByOid::default(),
         })
     }

@@ -535,7 +535,7 @@ async fn proposed(
     if let Some(written) = direct {
         return Ok((at_hand(written), Vec::new()));
     }
-    let mut source = Source::run(ctx, table, (targets, filled), insert, types, parameters).await?;
+    let mut source = Source::run(ctx, table, (targets, filled), insert, (types, parameters), true).await?;
     let memory = MemoryConsumer::new("rows of ON CONFLICT").register(&ctx.memory.loads());
     let mut batches = Vec::new();
     while let Some(rows) = source.next().await? {
@@ -555,7 +555,7 @@ async fn from_query(
     parameters: Vec<ScalarValue>,
     mut returning: Option<&mut Returning>,
 ) -> Result<Written> {
-    let mut source = Source::run(ctx, table, targets, insert, types, parameters).await?;
+    let mut source = Source::run(ctx, table, targets, insert, (types, parameters), returning.is_some()).await?;
     while let Some(rows) = source.next().await? {
         let rows = source.writer.divert(rows).await?;
         if let Some(returning) = &mut returning {
@@ -576,13 +576,14 @@ struct Source {
 }
 
 impl Source {
+    /// Unless the caller `needs_rows`, other nodes may write them.
     async fn run(
         ctx: &Arc<QueryContext>,
         table: &Arc<TableDef>,
         (mut targets, filled): (Vec<usize>, &filled::Filled),
         insert: &ast::Insert,
-        types: &[SqlType],
-        parameters: Vec<ScalarValue>,
+        (types, parameters): Parameters<'_>,
+        needs_rows: bool,
     ) -> Result<Source> {
         let source = insert.source.as_ref().ok_or_else(|| Error::internal("an INSERT without rows"))?;
         let source = runnable(ctx, source, table, &targets, types)?;
@@ -592,8 +593,12 @@ impl Source {
         targets.truncate(planned.columns.len());
         let lineage = trace_lineage(ctx, table, &targets, &source, &planned);
         filled.leave_out(&mut targets);
-        let writer = TableWriter::new(ctx, table, targets)?;
-        Ok(Source { rows: run_plan(ctx, planned, parameters).await?, columns, writer, lineage })
+        let mut writer = TableWriter::new(ctx, table, targets)?;
+        let rows = match needs_rows {
+            true => run_plan(ctx, planned, parameters).await?,
+            false => writer.run_source(ctx, (planned, parameters), &columns, Box::new(drop)).await?,
+        };
+        Ok(Source { rows, columns, writer, lineage })
     }
 
     /// Rows in the table's columns, checked.

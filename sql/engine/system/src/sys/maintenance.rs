@@ -23,7 +23,8 @@ pub(super) const SHAPE: &str = "15010\tsys\tmaintenance\tv
     rows_dropped:int8       Rows removed permanently.
     started_at:timestamptz  When the task began.
     ended_at:timestamptz    When it ended; NULL while it runs.
-    error:text              Why it failed, or NULL.";
+    error:text              Why it failed, or NULL.
+    worker:int8             The node that merged the parts; NULL if it was the tenant's home.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(
@@ -42,6 +43,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "started_at",
             "ended_at",
             "error",
+            "worker",
         ],
     );
     let number = |n: u64| Value::from(i64::try_from(n).unwrap_or(i64::MAX));
@@ -65,6 +67,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             run.started_at.into(),
             run.ended_at.map_or(Value::Null, Value::from),
             run.error.into(),
+            run.worker.map_or(Value::Null, |node| number(node.0)),
         ]);
     }
     rows.finish()

@@ -143,11 +143,15 @@ impl Steps {
     /// Writes the rows of a query to a table, and returns the row count.
     #[boxed]
     pub async fn insert(&mut self, into: &Arc<TableDef>, sql: &str) -> Result<u64> {
-        let (columns, mut rows) = start(&self.ctx, sql).await?;
+        let planned = plan_query(&self.ctx, &parser::query(sql)?, &[])?;
+        let (columns, progress) = (planned.columns.clone(), self.progress.clone());
+        let before = progress.lock().done;
+        let report = move |rows| progress.lock().done = before + rows;
         let mut writer = TableWriter::new(&self.ctx, into, (0..into.columns.len()).collect())?;
+        let mut rows = writer.run_source(&self.ctx, (planned, Vec::new()), &columns, Box::new(report.clone())).await?;
         while let Some(batch) = rows.try_next().await? {
-            self.progress.lock().done += batch.num_rows() as u64;
             writer.write(table::typed(batch, &columns)?).await?;
+            report(writer.rows());
         }
         let written = writer.finish().await?;
         self.take(written.arrived);

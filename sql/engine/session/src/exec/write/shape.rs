@@ -22,14 +22,16 @@ use sightline_context::error::from_datafusion;
 use sightline_context::masking::{conceal_error, list_hidden};
 use sightline_context::partition::{self, KeyPart};
 use sightline_context::protect::Readers;
-use sightline_context::query::QueryContext;
+use sightline_context::query::{PlanScope, QueryContext};
 use sightline_context::sequence;
 use sightline_functions::comparable::one_nan;
+use sightline_plan::destination::RowMapping;
 use sightline_plan::{DomainChecks, assignment_cast, column_default, compile, evaluate, plan_expr, plan_table_expr};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
 use sightline_types::codec::array::check_nesting;
 use sightline_types::codec::{Cells, Style};
+use sightline_types::column::Column as ResultColumn;
 use sightline_types::error::{Error, Object, Result, SqlState};
 use sightline_types::ids::{ColumnId, SequenceId, TableId};
 use sightline_types::sql_type::SqlType;
@@ -63,6 +65,8 @@ pub(crate) struct Shape {
     partitions: Option<Box<Partitions>>,
     /// The columns of the last batch, and how each is cast to its target; none needs no cast.
     known: Option<(SchemaRef, Casts)>,
+    /// Whether a default, a check or a generated column needs the session.
+    reads_session: bool,
 }
 
 /// For each proposed row, the stored row with its key.
@@ -125,10 +129,61 @@ impl Shape {
         targets: Vec<usize>,
         commands: &[Command],
     ) -> Result<Shape> {
+        Shape::build(ctx, table, &targets, &[], commands)
+    }
+
+    /// The shape that [`to_mapping`](Shape::to_mapping) has described.
+    ///
+    /// # Errors
+    /// As for [`new`](Shape::new).
+    pub(super) fn from_mapping(ctx: &Arc<QueryContext>, mapping: &RowMapping) -> Result<Shape> {
+        Shape::build(ctx, &mapping.table, &mapping.targets, &mapping.constants, &[])
+    }
+
+    /// None unless another node can make and check the rows, which has neither the session nor the rows of other tables.
+    ///
+    /// # Errors
+    /// XX001 if the definition of a partition is damaged.
+    pub(super) fn to_mapping(
+        &self,
+        columns: &Arc<[ResultColumn]>,
+        sources: &[ResultColumn],
+    ) -> Result<Option<RowMapping>> {
+        let has_sequence = self.fills.iter().any(|fill| matches!(fill, Fill::Sequence(..)));
+        let has_rules = self.policies.is_some() || self.filter.is_some() || !self.expectations.is_empty();
+        // The checks of partitions are planned only when a row needs them, so it is not known what they read.
+        let below = partition::list_descendants(&self.ctx.snapshot, self.table.id)?;
+        let has_leaf_checks = below.iter().any(|leaf| has_more_checks(&leaf.table, &self.table));
+        if self.reads_session || has_sequence || has_rules || has_leaf_checks {
+            return Ok(None);
+        }
+        let find_target = |n| self.fills.iter().position(|fill| matches!(fill, Fill::Source(source) if *source == n));
+        let constant = |fill: &Fill| if let Fill::Constant(value) = fill { Some(value.clone()) } else { None };
+        Ok(Some(RowMapping {
+            table: self.table.clone(),
+            columns: columns.clone(),
+            sources: sources.to_vec(),
+            targets: (0..sources.len()).map(|n| find_target(n).unwrap_or(usize::MAX)).collect(),
+            constants: self.fills.iter().map(constant).collect(),
+        }))
+    }
+
+    /// `constants` are by position, and replace defaults.
+    fn build(
+        ctx: &Arc<QueryContext>,
+        table: &Arc<TableDef>,
+        targets: &[usize],
+        constants: &[Option<ScalarValue>],
+        commands: &[Command],
+    ) -> Result<Shape> {
         // A unique violation would reveal that a person is in the table.
         check_unbound(ctx, table.id)?;
-        let mut fills = Vec::with_capacity(table.columns.len());
+        let (mut fills, tracker) = (Vec::with_capacity(table.columns.len()), ctx.track_plan());
         for (position, column) in table.columns.iter().enumerate() {
+            if let Some(Some(value)) = constants.get(position) {
+                fills.push(Fill::Constant(value.clone()));
+                continue;
+            }
             if column.generated.is_some() {
                 // It is computed of the others.
                 fills.push(Fill::Constant(sightline_functions::input::null(&column.ty)?));
@@ -154,6 +209,8 @@ impl Shape {
         for (position, column) in table.columns.iter().enumerate() {
             domains.extend(DomainChecks::of(ctx, &column.ty)?.map(|checks| (position, checks)));
         }
+        let generated = Generated::of(ctx, table)?;
+        let reads_session = tracker.find_scope() == PlanScope::Session;
         let router = Router::new(ctx, table)?;
         if router.is_some() && !commands.is_empty() {
             partition::check_readable(ctx, table, &Readers::new(&ctx.identity))?;
@@ -171,8 +228,9 @@ impl Shape {
             expectations,
             domains,
             filter: None,
-            generated: Generated::of(ctx, table)?,
+            generated,
             known: None,
+            reads_session,
         })
     }
 

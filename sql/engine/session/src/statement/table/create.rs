@@ -17,7 +17,7 @@ use sightline_context::sequence::reference;
 use sightline_context::table_columns::{SYSTEM_COLUMNS, add_column, add_plain_column, stored_name, stored_type};
 use sightline_context::user_types::sql_type_in;
 use sightline_functions::input::parse_text_styled;
-use sightline_plan::{assignment_cast, evaluate, plan_expr, plan_table_expr, run as run_plan};
+use sightline_plan::{assignment_cast, evaluate, plan_expr, plan_table_expr};
 use sightline_storage::catalog::{CheckDef, ColumnDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_syntax::inspect::needs_type;
@@ -118,7 +118,7 @@ pub(crate) async fn create_as(
     let targets = (0..table.columns.len()).collect::<Vec<_>>();
     let lineage = crate::hooks::trace_lineage(&made, &table, &targets, source, &planned);
     let mut writer = TableWriter::new(&made, &table, targets)?;
-    let mut rows = run_plan(&ctx, planned, parameters).await?;
+    let mut rows = writer.run_source(&ctx, (planned, parameters), &columns, Box::new(drop)).await?;
     while let Some(batch) = rows.try_next().await? {
         writer.write(super::typed(batch, &columns)?).await?;
     }

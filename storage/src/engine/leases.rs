@@ -1,0 +1,50 @@
+//! Writing parts for another node, and letting others write them for this one. See [`sightline_parts::cluster::lease`].
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use sightline_macros::boxed;
+
+use super::Engine;
+use crate::ageing::Workers;
+use crate::catalog::TableDef;
+use crate::cluster::Tenure;
+use crate::error::Result;
+use crate::ids::{TableId, TenantId};
+use crate::table::{BulkWriter, Grant, Lease};
+
+impl Engine {
+    /// Whether other nodes can write parts for this one.
+    pub fn has_leases(&self) -> bool {
+        self.is_clustered() && self.parts.bucket.is_some()
+    }
+
+    /// Lets other nodes write parts of a table, which only this tenure can publish. None unless it [has leases](Engine::has_leases).
+    pub fn open_lease(&self, tenure: &Tenure, tenant: TenantId, table: TableId) -> Option<Lease> {
+        Lease::open(&self.parts, tenure.origin(), tenant, table)
+    }
+
+    /// As [`bulk_writer`](Engine::bulk_writer), for the holder of a lease.
+    ///
+    /// # Errors
+    /// 55000 without a bucket.
+    pub fn open_leased_writer(&self, grant: Grant, tenant: TenantId, table: Arc<TableDef>) -> Result<BulkWriter> {
+        Ok(BulkWriter::new(self.parts.for_grant(grant)?, tenant, table, self.clock.now_us()))
+    }
+
+    /// Lets maintenance use other nodes. Only the first call has an effect.
+    pub fn set_workers(&self, workers: Box<dyn Workers>) {
+        self.ager.set_workers(workers);
+    }
+
+    /// Merges parts for another node's [`Workers::request_compaction`], and returns the response. It gives up, and deletes what it
+    /// has written, when `withdrawn` returns.
+    ///
+    /// # Errors
+    /// 53000 if it is busy or lacks the memory; 57014; those of the bucket.
+    #[boxed]
+    pub async fn serve_compaction(&self, request: &[u8], withdrawn: BoxFuture<'_, ()>) -> Result<Bytes> {
+        self.ager.serve_rewrite(request, withdrawn).await
+    }
+}
