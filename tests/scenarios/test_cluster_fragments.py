@@ -408,7 +408,7 @@ class WorkerRules(FragmentRules):
         self.assertEqual(self.count_shares()[1], retried + 1)
 
     def test_a_result_that_changes_after_a_loss_is_an_error(self):
-        sql = "SELECT s, clock_timestamp() FROM (SELECT max(n || repeat('x', 1000)) s FROM wide GROUP BY n) g"
+        sql = "SELECT max(n || repeat('x', 2000)) OVER (PARTITION BY n), random() FROM wide"
         db = self.lose_worker_after_first_rows(sql)
         self.assertIn("returned other rows", self.assert_fails("08006", db.receive))
         self.assertEqual(db.run("SELECT count(*) FROM wide WHERE n > 0"), "90000")
