@@ -23,6 +23,7 @@ SCHEMA = """
 READ = "SELECT value FROM ledger WHERE key = {key}"
 # The same values through two shuffles. A row that only one of them loses becomes NULL.
 SHUFFLED_READ = f"SELECT a.value + 0 * b.value FROM ({READ}) a FULL JOIN ({READ} GROUP BY 1) b ON a.value = b.value"
+FIRST_USER_OID = 16384
 LOAD_FILES, LOAD_ROWS = 8, 200
 LOAD = "INSERT INTO loads SELECT {}, n FROM read_csv('s3://parts/in/*.csv')"
 # Small sets keep each read, and the check of it, short.
@@ -219,12 +220,17 @@ class Workload:
         """Waits until the bucket has only the parts that are listed."""
 
         def list_orphans():
-            files = {key for key in self.bucket.objects.copy() if key.startswith("cold/")}
+            # `sys.parts` omits the tables of the system.
+            keys = (key for key in self.bucket.objects.copy() if key.startswith("cold/"))
+            files = {key for key in keys if int(key.split("/")[2]) >= FIRST_USER_OID}
             names = ["sightline", *(tenant.name for tenant in self.tenants)]
             return files.difference(*(self.cluster.run("SELECT path FROM sys.parts", name).split() for name in names))
 
         orphans = list_orphans()
-        wait_until(lambda: not orphans & list_orphans() and not self.bucket.uploads, "the deletion of unlisted files")
+        deadline = time.monotonic() + 90
+        while (orphans := orphans & list_orphans()) or self.bucket.uploads:
+            assert time.monotonic() < deadline, f"not deleted: {sorted(orphans)[:20]}, {list(self.bucket.uploads)}"
+            time.sleep(1)
 
     def check(self):
         """Compares the histories with what the tenants' present homes hold."""

@@ -30,7 +30,7 @@ use crate::format::{damaged, decode};
 use crate::ids::TenantId;
 use crate::parts::Part;
 use crate::table::delete::{decode_positions, encode_positions};
-use crate::table::{Deletion, PartMeta, WrittenPart};
+use crate::table::{Deletion, PartMeta};
 
 /// How long a node gets no work after it has failed some. Its key for the bucket may not allow writes.
 const FAILURE_PAUSE: Duration = Duration::from_secs(60);
@@ -167,6 +167,10 @@ impl Ager {
         for part in decode::<Response>(&response?, "the result of a compaction")?.parts {
             lease.add_part(part.into_meta()?)?;
         }
+        let expected = rewrite.parts.iter().map(|(part, kept)| part.rows() + kept.len()).sum::<u64>();
+        if lease.parts().iter().map(|part| part.rows).sum::<u64>() != expected {
+            return Err(Error::internal(format!("node {node} has merged another number of rows")));
+        }
         lease.finish().await
     }
 
@@ -194,7 +198,7 @@ impl Ager {
                 }
             }
         };
-        let parts = Vec::from_iter(written.into_iter().map(|part: WrittenPart| part.meta));
+        let parts = Vec::from_iter(written.into_iter().map(|part| part.meta));
         match done.and_then(|()| parts.iter().map(PartMessage::new).collect()) {
             Ok(parts) => {
                 failpoint::pass("lease::compacted");

@@ -98,11 +98,8 @@ impl Query {
         let file_rows = if destination.is_some() { weigh_files(&self.plan) } else { 0 };
         let mut nodes = Fragments::of(database).list_workers(database, ctx.identity.tenant, is_forced)?;
         nodes.retain(|node| !excluded.contains(node));
-        nodes.truncate(if is_forced {
-            usize::MAX
-        } else {
-            ((rows + file_rows) / SHARE_ROWS_MIN).saturating_sub(1) as usize
-        });
+        let shares = ((rows + file_rows) / SHARE_ROWS_MIN) as usize;
+        nodes.truncate(if is_forced { usize::MAX } else { shares.saturating_sub(1) });
         nodes.push(database.engine.node());
         // Workers know only the committed catalog, and make functions from its types and definitions.
         let committed = database.engine.snapshot(ctx.identity.tenant)?;
