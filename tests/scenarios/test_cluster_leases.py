@@ -2,6 +2,7 @@
 
 import gzip
 import io
+import itertools
 import re
 import time
 
@@ -113,10 +114,12 @@ class Loads(LeaseTest):
 
     def test_other_formats_and_options(self):
         self.start_cluster()
-        for number in range(3):
-            self.db.run(f"""COPY (SELECT n, {{}} AS v FROM generate_series({number}00, {number}99) n)
-                TO 's3://parts/in/{number}.parquet' (FORMAT parquet)""".format(["1::int", "2::bigint", "2.5"][number]))
-            self.bucket.objects[f"in/{number}.json.gz"] = gzip.compress(b'{"n": %d, "k%d": [1]}\n' % (number, number) * 9)
+        for number, value in enumerate(["1::int", "2::bigint", "2.5"]):
+            self.db.run(f"""COPY (SELECT n, {value} AS v FROM generate_series({number}00, {number}99) n)
+                TO 's3://parts/in/{number}.parquet' (FORMAT parquet)""")
+            self.bucket.objects[f"in/{number}.json.gz"] = gzip.compress(
+                b'{"n": %d, "k%d": [1]}\n' % (number, number) * 9
+            )
             self.bucket.objects[f"in/{number}.txt"] = b"%d,n/a\n" % number * 9
         alone = self.connect("off")
         for number, call in enumerate(
@@ -124,7 +127,7 @@ class Loads(LeaseTest):
                 "read_parquet('s3://parts/in/*.parquet')",
                 "read_json('s3://parts/in/*.json.gz')",
                 "read_csv('s3://parts/in/*.txt', header => false, columns => 'a int, b date')",
-                "read_csv(ARRAY['s3://parts/in/2.csv', 's3://parts/in/0.csv', 's3://parts/in/8.csv'], skip_footer => 2)",
+                "read_csv(ARRAY['s3://parts/in/2.csv', 's3://parts/in/[08].csv'], skip_footer => 2)",
             ]
         ):
             self.run_shared(f"CREATE TABLE t{number} AS SELECT * FROM {call}")
@@ -174,14 +177,14 @@ class Loads(LeaseTest):
         self.start_cluster()
         self.db.run("""CREATE TYPE size AS ENUM ('s', 'l'); CREATE DOMAIN positive AS bigint CHECK (VALUE >= 0);
             CREATE TABLE t (id positive PRIMARY KEY, twice bigint GENERATED ALWAYS AS (2 * id) STORED, size size,
-                since timestamptz DEFAULT now(), pid int DEFAULT pg_backend_pid(), token uuid DEFAULT gen_random_uuid(),
-                tags text[] DEFAULT '{a}', day date, old size DEFAULT 's');
+                since timestamptz DEFAULT now(), pid int DEFAULT pg_backend_pid(),
+                token uuid DEFAULT gen_random_uuid(), tags text[] DEFAULT '{a}', day date, old size DEFAULT 's');
             CREATE TABLE tree (id bigint, note text) PARTITION BY RANGE (id);
             CREATE TABLE low PARTITION OF tree FOR VALUES FROM (0) TO (2000);
             CREATE TABLE high (note text, id bigint); ALTER TABLE tree ATTACH PARTITION high DEFAULT""")
         self.run_shared(f"INSERT INTO t (id, size, day) SELECT id, 'l', NULL FROM {READ}")
-        sql = """SELECT count(DISTINCT token), count(DISTINCT since), bool_and(twice = 2 * id AND pid = pg_backend_pid()),
-            min(size), min(tags), count(day), max(old) FROM t"""
+        sql = """SELECT count(DISTINCT token), count(DISTINCT since),
+            bool_and(twice = 2 * id AND pid = pg_backend_pid()), min(size), min(tags), count(day), max(old) FROM t"""
         self.assertEqual(self.db.run(sql), f"{FILES * ROWS}|1|t|l|{{a}}|0|s")
         with self.assertRaisesRegex(ServerError, "^23514 value for domain positive"):
             self.db.run(f"INSERT INTO t (id) SELECT -id FROM {READ}")
@@ -198,7 +201,8 @@ class Loads(LeaseTest):
         self.db.run("""CREATE TABLE numbered (n serial, id bigint); CREATE SEQUENCE s;
             CREATE TABLE drawn (id bigint, n text DEFAULT 'n' || nextval('s'));
             CREATE TABLE allowed AS SELECT 5::bigint AS id;
-            CREATE FUNCTION is_allowed(x bigint) RETURNS bool STABLE LANGUAGE sql AS 'SELECT x >= 0 OR x IN (TABLE allowed)';
+            CREATE FUNCTION is_allowed(x bigint) RETURNS bool STABLE LANGUAGE sql
+                AS 'SELECT x >= 0 OR x IN (TABLE allowed)';
             CREATE TABLE checked (id bigint CHECK (is_allowed(id)));
             CREATE TABLE guarded (id bigint); ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
             CREATE POLICY few ON guarded WITH CHECK (id < 100);
@@ -224,8 +228,8 @@ class Loads(LeaseTest):
             ("ranks", "SELECT n, rank() OVER (PARTITION BY k ORDER BY note) FROM facts"),
         ]:
             self.run_shared(f"CREATE TABLE {name} AS {select}")
-            difference = f"SELECT count(*) FROM ((TABLE {name} EXCEPT ALL {select}) UNION ALL ({select} EXCEPT ALL TABLE {name})) d"
-            self.assertEqual(alone.run(difference), "0", select)
+            for one, other in itertools.permutations([f"TABLE {name}", select]):
+                self.assertEqual(alone.run(f"SELECT count(*) FROM ({one} EXCEPT ALL {other}) d"), "0", select)
         self.db.run("BEGIN; DELETE FROM facts WHERE k = 0; INSERT INTO facts VALUES (0, 0, 'own'); TRUNCATE pairs")
         self.run_shared(f"INSERT INTO pairs {pairs}")
         self.db.run("COMMIT")
@@ -238,13 +242,24 @@ class Loads(LeaseTest):
         for number in range(4):
             self.bucket.objects[f"in/{number}.txt"] = b"a,b\n" + b"%d,%s\n" % (number, b"x" * 90) * 50000
         self.run_shared("CREATE TABLE wide AS SELECT * FROM read_csv('s3://parts/in/*.txt')", db)
-        self.assertEqual((self.count_loaded(), db.run("SELECT count(*), sum(a) FROM wide")), ([100000], "200000|300000"))
+        self.assertEqual(
+            (self.count_loaded(), db.run("SELECT count(*), sum(a) FROM wide")), ([100000], "200000|300000")
+        )
         db.run("CREATE TABLE big AS SELECT n FROM generate_series(1, 1200000) n")
         self.run_shared("CREATE TABLE copied AS SELECT n, -n AS m FROM big", db)
         self.run_shared("CREATE MATERIALIZED VIEW negated AS SELECT -n AS m FROM big", db)
         self.run_shared("DELETE FROM big WHERE n = 1200000; REFRESH MATERIALIZED VIEW negated", db)
         self.assertEqual(db.run("SELECT count(*), min(m) FROM negated"), "1199999|-1199999")
         self.run_at_home("CREATE TABLE few AS SELECT n FROM big WHERE n % 100000 = 1 AND n < 900", db)
+
+    def test_a_session_can_keep_a_refresh_at_the_home(self):
+        self.start_cluster()
+        self.db.run("ALTER DATABASE sightline SET distributed_queries = force")
+        self.run_shared(f"CREATE MATERIALIZED VIEW t AS SELECT * FROM {READ}")
+        self.assertEqual(self.db.run(COUNT), TOTAL)
+        self.db.run("SET distributed_queries = off")
+        self.run_at_home("REFRESH MATERIALIZED VIEW t")
+        self.run_shared("REFRESH MATERIALIZED VIEW t", self.connect("on"))
 
     def test_quotas_count_each_row_once(self):
         cluster = self.start_cluster(compute_nodes=1, usage_interval="200ms")
@@ -258,7 +273,9 @@ class Loads(LeaseTest):
         self.add_doomed_node("lease::loaded")
         bob = self.connect(tenant=tenant, user="bob")
         self.run_shared(LOAD, bob)
-        self.assertAlmostEqual(wait_until(lambda: int(owner.run(usage.format("bob"))), "the usage"), alone, delta=alone / 10)
+        self.assertAlmostEqual(
+            wait_until(lambda: int(owner.run(usage.format("bob"))), "the usage"), alone, delta=alone / 10
+        )
         cluster.run_once(f"CREATE QUOTA writes FOR '10 years' MAX (written_bytes = {alone // 2}) TO TENANT acme")
         with self.assertRaisesRegex(ServerError, "^53400"):
             bob.run(LOAD)
@@ -338,8 +355,14 @@ class Faults(LeaseTest):
         stranger = cluster.add_compute_node(s3_files="")
         self.wait_listed()
         self.db.run(TABLE)
-        self.run_shared(LOAD)
+        plan = self.db.run(f"EXPLAIN ANALYZE {LOAD}")
         self.assertEqual((self.db.run(COUNT), stranger.metric(LOADED)), (TOTAL, 0))
+        self.assertRegex(
+            plan, rf"nodes=2, stages=1 \(ran again: node {stranger.id} has declined: .*s3_files is not set"
+        )
+        written = re.findall(r"node (\d+) \(wrote (\d+) rows, [1-9]\d+ bytes", plan)
+        self.assertEqual(written, [(str(self.nodes[0].id), "2000"), ("1", "1600")])
+        self.assertIn("StageExec: stage=1, write,", plan)
 
     def test_a_node_that_may_not_write_fails_nothing(self):
         cluster = self.start_cluster(compute_nodes=0)
@@ -348,7 +371,9 @@ class Faults(LeaseTest):
         self.wait_listed()
         for sql in (TABLE, LOAD, "OPTIMIZE TABLE t", LOAD, "OPTIMIZE TABLE t"):
             self.db.run(sql)
-        self.assertEqual(self.db.run(f"{COUNT}; SELECT count(*) FROM sys.parts"), f"{2 * FILES * ROWS}|{FILES * ROWS}\n1")
+        self.assertEqual(
+            self.db.run(f"{COUNT}; SELECT count(*) FROM sys.parts"), f"{2 * FILES * ROWS}|{FILES * ROWS}\n1"
+        )
         self.assertEqual(self.db.run("SELECT worker FROM sys.maintenance WHERE error IS NOT NULL"), str(reader.id))
 
 

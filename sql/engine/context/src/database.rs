@@ -154,6 +154,8 @@ pub struct Credential {
 pub struct Registered {
     /// What `alert_rows()` answers, while the DO of an alert runs.
     pub alert_rows: Mutex<Option<Arc<crate::transient_relation::TransientRelation>>>,
+    /// Set during EXPLAIN ANALYZE of a write. It gets the plans whose nodes have written their own rows.
+    pub load_plans: Mutex<Option<Vec<Arc<dyn datafusion::physical_plan::ExecutionPlan>>>>,
     pub transaction: Mutex<CurrentTransaction>,
     pub snapshots: Mutex<ExportedSnapshots>,
     pub pid: i32,
@@ -481,6 +483,7 @@ impl Database {
         let end = tenure.closed.child_token();
         let registered = Arc::new(Registered {
             alert_rows: Mutex::default(),
+            load_plans: Mutex::default(),
             transaction: Mutex::default(),
             snapshots: Mutex::default(),
             pid,

@@ -181,6 +181,10 @@ pub fn as_owner(ctx: &QueryContext, def: &ObjectDef) -> Result<Arc<QueryContext>
     for name in [SCHEDULED_AT, LAST_SUCCESS_AT, RUN_ID].into_iter().filter(|_| ctx.identity.role == def.owner) {
         ctx.settings.get(name).map_or(Ok(()), |value| at_startup(&mut settings, name, value))?;
     }
+    // But anybody may keep the work of their statement on one node.
+    if ctx.settings.get("distributed_queries") == Some("off") {
+        settings.force("distributed_queries", "off");
+    }
     // Named last, the temporary tables of who asks hide none of those that the owner meant.
     let path = def.search_path.iter().cloned().chain([TEMPORARY.to_string()]).collect::<Vec<_>>();
     settings.set("search_path", Some(&path))?;

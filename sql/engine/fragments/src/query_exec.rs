@@ -138,6 +138,12 @@ impl Run {
                     if !self.exec.retries.lock().is_empty() {
                         self.exec.last.get_or_init(|| self.current.clone());
                     }
+                    if let Some(plans) = &mut *self.exec.query.ctx.limits.0.load_plans.lock() {
+                        plans.extend(
+                            (self.exec.first.is_load || self.current.is_load)
+                                .then(|| Arc::new(self.exec.clone()) as Plan),
+                        );
+                    }
                     return Ok(None);
                 }
                 Err(error) if self.current.may_avoid(&error) && !matches!(self.returned, Returned::Unknown) => {
@@ -158,7 +164,7 @@ impl Run {
                 let lease = attempt.lease.lock().take();
                 let rows = attempt.start(ctx, plans, self.context.clone()).await?;
                 if let Some((lease, destination)) = lease.zip(source.destination.as_ref()) {
-                    collect_parts(ctx, destination, &attempt.nodes, lease, rows).await?;
+                    collect_parts(ctx, destination, attempt, lease, rows).await?;
                     return Ok(Some(stream::empty().boxed()));
                 }
                 rows

@@ -196,6 +196,7 @@ pub(crate) fn open_context(
     // The session is not registered and has no tenure: it is stopped by dropping its plan, and it never writes.
     let session = Registered {
         alert_rows: Mutex::default(),
+        load_plans: Mutex::default(),
         transaction: Mutex::default(),
         snapshots: Mutex::default(),
         pid,

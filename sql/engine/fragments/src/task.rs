@@ -53,7 +53,7 @@ pub(crate) async fn plan_task(
     let list_types = |schema: &Schema| Vec::from_iter(schema.fields().iter().map(|field| field.data_type().clone()));
     let schema = schema.or(own.clone()).filter(|schema| own.is_none_or(|own| list_types(&own) == list_types(schema)));
     let schema = schema.ok_or_else(|| internal_datafusion_err!("a stage has other types on this node"))?;
-    let link = Arc::new(Link::new(earlier.len(), stage, stage.list_inputs(earlier)?, schema));
+    let link = Arc::new(Link::new(earlier.len(), stage, stage.list_inputs(earlier)?, schema, load.is_some()));
     let input: Plan = Arc::new(StageInputExec::new(link.clone(), stage.rows));
     stage.output.set_operator(match merge {
         Some(merge) => replace_children_if_necessary(merge, vec![input])?,

@@ -18,7 +18,6 @@ use sightline_context::query::QueryContext;
 use sightline_plan::destination::{Destination, RowMapping};
 use sightline_storage::catalog::TableDef;
 use sightline_storage::catalog::format::catalog::TableMessage;
-use sightline_storage::cluster::NodeId;
 use sightline_storage::table::partition::check_partition_count;
 use sightline_storage::table::{Grant, Lease, PartMessage};
 use sightline_types::column::Column;
@@ -27,6 +26,7 @@ use sightline_types::sql_type::SqlType;
 
 pub(crate) use self::write_exec::WriteExec;
 use crate::Batches;
+use crate::coordinator::Attempt;
 use crate::protocol::{decode_values, encode_values, invalid_message};
 
 /// What one node needs to write its share.
@@ -134,7 +134,7 @@ struct Progress {
 pub(crate) async fn collect_parts(
     ctx: &QueryContext,
     destination: &Destination,
-    nodes: &[NodeId],
+    Attempt { nodes, links, .. }: &Attempt,
     mut lease: Lease,
     mut messages: Batches,
 ) -> Result<()> {
@@ -150,6 +150,10 @@ pub(crate) async fn collect_parts(
         destination.charge_total(meter, sum(|progress| progress.bytes))?;
         meter.check_size(Size::Load, &|| sum(|progress| progress.stored_bytes))?;
         (destination.report_progress)(sum(|progress| progress.rows));
+    }
+    // The stage has counted its messages.
+    for (task, progress) in links[links.len() - 1].tasks.lock().iter_mut().zip(&latest) {
+        task.report.iter_mut().for_each(|report| (report.rows, report.bytes) = (progress.rows, progress.stored_bytes));
     }
     let rows = latest.iter().map(|progress| progress.rows).sum::<u64>();
     // In the order of the nodes, which is that of the files.

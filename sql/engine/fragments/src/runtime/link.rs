@@ -13,6 +13,8 @@ pub(crate) struct Link {
     pub position: usize,
     pub exchange: Exchange,
     pub is_spread: bool,
+    /// Its tasks write their rows, and send only their progress.
+    pub is_written: bool,
     /// The positions of the stages that it reads by broadcast or shuffle.
     pub inputs: Vec<usize>,
     /// Of the rows that its reader gets.
@@ -39,9 +41,19 @@ enum Source {
 }
 
 impl Link {
-    pub(crate) fn new(position: usize, stage: &Stage, inputs: Vec<usize>, schema: SchemaRef) -> Link {
+    pub(crate) fn new(position: usize, stage: &Stage, inputs: Vec<usize>, schema: SchemaRef, is_written: bool) -> Link {
         let (exchange, is_spread, source) = (stage.exchange.clone(), stage.is_spread, Mutex::new(Source::Missing));
-        Link { position, exchange, is_spread, inputs, schema, own: Mutex::default(), tasks: Mutex::default(), source }
+        Link {
+            position,
+            exchange,
+            is_spread,
+            is_written,
+            inputs,
+            schema,
+            own: Mutex::default(),
+            tasks: Mutex::default(),
+            source,
+        }
     }
 
     /// Gives the reader its rows. Only the first call has an effect.

@@ -71,21 +71,23 @@ impl StageExec {
 impl DisplayAs for StageExec {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let exchange = match &self.link.exchange {
+            Exchange::Gather if self.link.is_written => "write".to_owned(),
             Exchange::Gather => "gather".to_owned(),
             Exchange::Broadcast => "broadcast".to_owned(),
             Exchange::Shuffle(keys) => {
                 format!("shuffle by [{}]", Vec::from_iter(keys.iter().map(ToString::to_string)).join(", "))
             }
         };
-        let tasks = Vec::from_iter(self.link.tasks.lock().iter().map(describe_task));
+        let verb = if self.link.is_written { "wrote" } else { "returned" };
+        let tasks = Vec::from_iter(self.link.tasks.lock().iter().map(|task| describe_task(task, verb)));
         write!(f, "StageExec: stage={}, {exchange}, tasks=[{}]", self.link.position + 1, tasks.join("; "))
     }
 }
 
-fn describe_task(task: &TaskSummary) -> String {
+fn describe_task(task: &TaskSummary, verb: &str) -> String {
     let share = task.table_rows.map(|rows| format!(": {rows} rows"));
     let report = task.report.map(|report| {
-        format!(" (returned {} rows, {} bytes in {:.1} ms)", report.rows, report.bytes, report.elapsed_us as f64 / 1e3)
+        format!(" ({verb} {} rows, {} bytes in {:.1} ms)", report.rows, report.bytes, report.elapsed_us as f64 / 1e3)
     });
     format!("node {}{}{}", task.node, share.unwrap_or_default(), report.unwrap_or_default())
 }

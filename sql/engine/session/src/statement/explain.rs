@@ -78,11 +78,14 @@ pub(super) async fn run(
     // A write runs as it would alone. Its query must not run a second time, for the metrics of its operators.
     let writes = explain.analyze && !matches!(body, Body::Query(_) | Body::Declare(_));
     let has_metrics = explain.analyze && !writes;
-    let (optimized, physical) = sightline_plan::explain(&ctx, planned, parameters.clone(), has_metrics).await?;
+    let (optimized, mut physical) = sightline_plan::explain(&ctx, planned, parameters.clone(), has_metrics).await?;
     let outcome = match writes {
-        true => Some(Box::pin(write::run(session, statement, types, parameters)).await?),
+        true => Some(Box::pin(write::run(session, &ctx, statement, types, parameters)).await?),
         false => None,
     };
+    if let Some(load) = outcome.as_ref().and_then(|outcome| outcome.load.clone()) {
+        physical = load;
+    }
     let is_restricted = has_hidden_figures(&physical);
     let cost = (!matches!(option(explain, "costs"), Some("false" | "off" | "0")))
         .then(|| Cost::of(physical.as_ref(), is_restricted));
