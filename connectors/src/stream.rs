@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use sightline_types::error::Result;
+use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
 
 use crate::Context;
@@ -65,6 +65,12 @@ pub trait SourceType: Send + Sync {
     fn check(&self, spec: &SourceSpec) -> Result<()>;
 
     async fn open(&self, context: &Context, spec: &SourceSpec, request: ReadRequest) -> Result<Box<dyn Reader>>;
+
+    /// Opens a reader of one piece that [`Reader::divide_backlog`] has returned, perhaps on another node. It changes nothing at
+    /// the source, and its last position is only for [`Reader::pass_pieces`].
+    async fn open_piece(&self, _context: &Context, _spec: &SourceSpec, _piece: &str) -> Result<Box<dyn Reader>> {
+        Err(refuse_pieces())
+    }
 }
 
 /// Reads one source in order. After an error or a dropped call it is dropped, and a new one starts at the committed position.
@@ -77,6 +83,33 @@ pub trait Reader: Send {
     async fn acknowledge(&mut self, _position: &str) -> Result<()> {
         Ok(())
     }
+
+    /// How much is known to be unread; none if other nodes cannot read it.
+    fn measure_backlog(&self) -> Option<Backlog> {
+        None
+    }
+
+    /// Cuts the start of the backlog into at most `count` consecutive pieces, of about `size` in the backlog's unit. The reader
+    /// stays where it is.
+    fn divide_backlog(&self, _count: usize, _size: u64) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Moves past the first of those pieces, given the last position of each one's reader. Returns a batch without rows.
+    async fn pass_pieces(&mut self, _positions: &[String]) -> Result<Batch> {
+        Err(refuse_pieces())
+    }
+}
+
+fn refuse_pieces() -> Error {
+    Error::internal("this source cannot be read in pieces")
+}
+
+/// The amount of unread input.
+#[derive(Clone, Copy, Debug)]
+pub enum Backlog {
+    Bytes(u64),
+    Messages(u64),
 }
 
 #[derive(Debug)]

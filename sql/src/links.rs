@@ -15,6 +15,7 @@ pub(crate) fn install() {
         routine_planner: sightline_routines::ROUTINE_PLANNER,
     });
     sightline_session::links::install(sightline_session::links::Links {
+        dealer: sightline_fragments::DEALER,
         dump_catalog_builder: sightline_dumps::DUMP_CATALOG_BUILDER,
         dump_restore: sightline_dumps::DUMP_RESTORE,
         expectations: sightline_quality::EXPECTATIONS,

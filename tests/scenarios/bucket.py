@@ -44,7 +44,7 @@ class Bucket:
                 query = dict(parse_qsl(url.query, keep_blank_values=True))
                 serve = bucket._serve_upload if {"uploads", "uploadId"} & set(query) else bucket._serve_object
                 if self.command == "PUT":
-                    bucket._delay_write(key)
+                    bucket._delay_write(key, self.headers.get("Authorization", ""))
                     if any(f"Credential={reader}/" in self.headers["Authorization"] for reader in bucket.readers):
                         serve = refuse
                 with lock:
@@ -73,16 +73,17 @@ class Bucket:
         }
 
     @contextmanager
-    def hold_writes(self, after=0):
-        """Delays the writes of parts, after so many, until the block ends."""
-        self.held, self._hold = [], (threading.Semaphore(after), released := threading.Event())
+    def hold_writes(self, after=0, access_key=""):
+        """Delays the writes of parts, after so many, until the block ends. `access_key` limits that to one writer."""
+        self.held, self._hold = [], (threading.Semaphore(after), released := threading.Event(), access_key)
         try:
             yield
         finally:
             released.set()
 
-    def _delay_write(self, key):
-        if self._hold and key.endswith(".parquet") and not self._hold[0].acquire(blocking=False):
+    def _delay_write(self, key, authorization):
+        is_held = self._hold and key.endswith(".parquet") and f"Credential={self._hold[2]}" in authorization
+        if is_held and not self._hold[0].acquire(blocking=False):
             self.held.append(key)
             self._hold[1].wait()
 
@@ -107,6 +108,8 @@ class Bucket:
             return 404, b"<Error><Code>NoSuchKey</Code></Error>", {}
         # Only the tags of files to load change with their content.
         tag = f'"{hash(data)}"' if key.startswith("in/") else '"1"'
+        if headers.get("If-Match", tag) != tag:
+            return 412, b"", {}
         if wanted := re.fullmatch(r"bytes=(\d+)-(\d+)", headers.get("Range", "")):
             first, last = int(wanted[1]), min(int(wanted[2]), len(data) - 1)
             return 206, data[first : last + 1], {"Content-Range": f"bytes {first}-{last}/{len(data)}", "ETag": tag}

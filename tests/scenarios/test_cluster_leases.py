@@ -3,12 +3,13 @@
 import gzip
 import io
 import itertools
+import json
 import re
-import time
 
+import psycopg
 import pyarrow.parquet
-from bucket import Bucket
-from cluster import Cluster, ClusterTest, ServerError, wait_until
+from cluster import ServerError, wait_until
+from leases import COMPACTED, LEASED, LOADED, RETRIED, LeaseTest
 
 FILES, ROWS = 9, 400
 READ = "read_csv('s3://parts/in/*.csv')"
@@ -16,9 +17,6 @@ LOAD = f"INSERT INTO t SELECT * FROM {READ}"
 TABLE = "CREATE TABLE t (id bigint, price numeric(9,2), day date, note text)"
 TOTAL = f"{FILES * ROWS}|{FILES * ROWS}"
 COUNT = "SELECT count(*), count(DISTINCT id) FROM t"
-LOADED, COMPACTED = "sightline_fragments_loaded_rows_total", "sightline_fragments_compactions_total"
-# The uuid and the id of a lease.
-LEASED = re.compile(r"-[0-9a-f]{48}-t\d+\.parquet$")
 # Enough rows for their order not to be kept, which a forced query of fewer does.
 FACTS = "CREATE TABLE facts AS SELECT n::bigint, n % 1000 AS k, md5(n::text) AS note FROM generate_series(1, 140000) n"
 
@@ -35,60 +33,14 @@ def write_parquet(ids):
     return file.getvalue()
 
 
-class LeaseTest(ClusterTest):
-    def start_cluster(self, size=1, compute_nodes=2, **settings):
-        self.bucket = Bucket()
-        self.addCleanup(self.bucket.close)
+class FilesTest(LeaseTest):
+    def start_cluster(self, *sizes, **settings):
+        cluster = super().start_cluster(*sizes, **settings)
         self.bucket.objects |= {f"in/{number}.csv": format_file(number) for number in range(FILES)}
-        settings = self.bucket.settings | {"parts_url": "s3://parts/data", "s3_files": "s3://parts/in"} | settings
-        self.cluster = self.enterContext(Cluster(size, **settings))
-        self.nodes = [self.cluster.add_compute_node() for _ in range(compute_nodes)]
-        self.db = self.connect()
-        self.wait_listed()
-        return self.cluster
-
-    def connect(self, mode="force", tenant="sightline", **parameters):
-        wire = self.enterContext(self.cluster.home(tenant).wire(tenant, **parameters))
-        wire.run(f"SET distributed_queries = {mode}")
-        return wire
-
-    def wait_listed(self):
-        running = [node for node in self.cluster.live() + self.cluster.compute_nodes if node.running]
-        sql = "SELECT count(*) FROM sys.nodes WHERE reachable AND problem IS NULL"
-        wait_until(lambda: self.db.run(sql) == str(len(running)), "all nodes")
-
-    def add_doomed_node(self, place):
-        """A compute node that dies when it has written its parts, before it reports them."""
-        node = self.cluster.add_compute_node(environment={"SIGHTLINE_TEST_DIE_AT": place})
-        self.wait_listed()
-        return node
-
-    def count_loaded(self):
-        return [node.metric(LOADED) for node in self.nodes]
-
-    def run_shared(self, sql, db=None):
-        """Runs a load of which every compute node must write some rows."""
-        before = self.count_loaded()
-        (db or self.db).run(sql)
-        self.assertTrue(all(new > old for old, new in zip(before, self.count_loaded(), strict=True)), sql)
-
-    def run_at_home(self, sql, db=None):
-        before = self.count_loaded()
-        result = (db or self.db).run(sql)
-        self.assertEqual(self.count_loaded(), before, sql)
-        return result
-
-    def list_files(self):
-        return {key.removeprefix("data/") for key in self.bucket.objects.copy() if key.startswith("data/cold/")}
-
-    def wait_no_orphans(self, seconds=30):
-        def find_orphans():
-            return self.list_files() - set(self.cluster.run("SELECT path FROM sys.parts").split())
-
-        wait_until(lambda: not find_orphans() and not self.bucket.uploads, "a bucket with only listed parts", seconds)
+        return cluster
 
 
-class Loads(LeaseTest):
+class Loads(FilesTest):
     def test_files_are_loaded_as_on_one_node(self):
         self.start_cluster(part_grace_period="1s")
         self.db.run(TABLE)
@@ -138,6 +90,52 @@ class Loads(LeaseTest):
         self.bucket.objects["in/one.parquet"] = write_parquet(range(1200))
         self.run_shared("CREATE TABLE t AS SELECT * FROM read_parquet('s3://parts/in/one.parquet')")
         self.assertEqual((self.count_loaded(), self.db.run(COUNT)), ([400, 400], "1200|1200"))
+
+    def load_both_ways(self, data, call="read_csv('s3://parts/in/one')"):
+        """Checks that all nodes load a file as one does, and returns how often they had to try again."""
+        self.bucket.objects["in/one"], home = data, self.cluster.home()
+        retries = home.metric(RETRIED)
+        self.db.run(f"DROP TABLE IF EXISTS t; CREATE TABLE t AS SELECT * FROM {call}")
+        self.assertTrue(sorted(self.db.rows("TABLE t")) == sorted(self.db.rows(f"SELECT * FROM {call}")), data[:100])
+        return home.metric(RETRIED) - retries
+
+    def test_one_text_file_is_cut_between_rows(self):
+        self.start_cluster()
+        note, numbers = "长" * 100, range(11_000)
+        for data in [
+            ("Report of 2024\n\nid,note\n" + "".join(f'{n},"{note}\nand, ""so""\non"\r\n' for n in numbers)).encode(),
+            ("\ufeffid;note\n" + "".join(f"{chr(0xFEFF) * (n % 9 > 0)}x{n};{note}\n" for n in numbers)).encode(),
+            (
+                "编号,备注\n" + "".join(f"{n},{note}用户已经完成付款，订单正在配送中{note[:40]}\n" for n in numbers)
+            ).encode("gbk"),
+        ]:
+            before = self.count_loaded()
+            self.assertEqual(self.load_both_ways(data), 0)
+            self.assertGreater(min(new - old for old, new in zip(before, self.count_loaded(), strict=True)), 3000)
+        for indent in (None, 2):
+            before = self.count_loaded()
+            data = "".join(json.dumps({"id": n, "items": [{"note": note}]}, indent=indent) + "\n" for n in numbers)
+            self.assertEqual(self.load_both_ways(data.encode(), "read_json('s3://parts/in/one')"), 0)
+            self.assertNotEqual(self.count_loaded(), before)
+
+    def test_a_wrong_cut_costs_a_second_attempt(self):
+        self.start_cluster(compute_nodes=1)
+        rows = b"1,%s\n" % (b"x" * 300) * 8000
+        self.assertEqual(self.load_both_ways(b'id,note\n1,a\n2,"' + rows + b'"\n3,b\n'), 1)
+        nested = b'{"id": 1, "items": [\n' + b'{"id": 2, "items": "%s"},\n' % (b"x" * 300) * 8000 + b"{}]}\n"
+        self.assertEqual(self.load_both_ways(nested, "read_json('s3://parts/in/one')"), 1)
+        self.assertEqual(
+            self.load_both_ways(b"id,note\n" + rows + b"Total,\n", "read_csv('s3://parts/in/one', skip_footer => 1)"), 0
+        )
+
+        self.bucket.objects["in/one"] = b"id,note\n" + rows + b"n/a,b\n"
+        connection, load = self.cluster.home().connect(), "read_csv('s3://parts/in/one', columns => 'id int')"
+        connection.run(f"SET distributed_queries = force; CREATE TABLE u AS SELECT * FROM {load}")
+        byte, line = map(int, re.search(r'one" after byte (\d+), line (\d+)', "".join(connection.notices)).groups())
+        self.assertEqual(self.bucket.objects["in/one"][byte:].split(b"\n")[line - 1], b"n/a,b")
+        self.bucket.objects["in/one"] += b"x,c\n"
+        with self.assertRaisesRegex(psycopg.DataError, 'one", line 8003'):
+            connection.run(f"INSERT INTO u SELECT * FROM {load}")
 
     def test_a_file_that_is_replaced_meanwhile_is_not_mixed(self):
         self.start_cluster(compute_nodes=1)
@@ -298,7 +296,7 @@ class Loads(LeaseTest):
         self.assertEqual(self.db.run(COUNT), f"{2 * FILES * ROWS}|{FILES * ROWS}")
 
 
-class Faults(LeaseTest):
+class Faults(FilesTest):
     def test_a_lost_lease_leaves_no_row_twice_and_no_file(self):
         self.start_cluster(compute_nodes=1)
         doomed = self.add_doomed_node("lease::loaded")
@@ -316,7 +314,7 @@ class Faults(LeaseTest):
             self.db.send(LOAD)
             wait_until(lambda: len(self.bucket.held) == 3, "a part of each node")
             self.nodes[0].pause()
-            wait_until(lambda: self.cluster.home().metric("sightline_fragments_retried_total"), "another attempt")
+            wait_until(lambda: self.cluster.home().metric(RETRIED), "another attempt")
         self.db.receive()
         self.nodes[0].resume()
         self.wait_no_orphans()
@@ -328,14 +326,20 @@ class Faults(LeaseTest):
         with self.bucket.hold_writes(after=2):
             self.db.send(LOAD)
             wait_until(lambda: len(self.list_files()) == 2 and self.bucket.held, "two parts")
-            time.sleep(4)
-            self.assertEqual(len(self.list_files()), 2)
+            spared = self.list_files()
+            self.wait_swept(min(spared))
+            self.assertEqual(self.list_files(), spared)
         self.db.receive()
         self.assertEqual(self.db.run(COUNT), TOTAL)
-        late = "data/" + re.sub(r"-[0-9a-f]{4}(?=[0-9a-f]{44}-t)", "-0000", min(self.list_files()))
-        self.bucket.objects[late] = b"late"
-        self.bucket.begin_upload(late)
+        self.bucket.begin_upload(self.wait_swept(min(spared)))
         self.wait_no_orphans()
+
+    def wait_swept(self, like):
+        """Adds a part of a lease that is not open, and returns its key when a sweep has deleted it."""
+        late = "data/" + re.sub(r"[0-9a-f]{16}(?=-t\d+\.parquet)", "0" * 16, like)
+        self.bucket.objects[late] = b"late"
+        wait_until(lambda: late not in self.bucket.objects, "a sweep")
+        return late
 
     def test_a_cancel_and_a_failover_leave_nothing(self):
         cluster = self.start_cluster(3, 1, part_grace_period="2s")
@@ -377,8 +381,9 @@ class Faults(LeaseTest):
         self.assertEqual(self.db.run("SELECT worker FROM sys.maintenance WHERE error IS NOT NULL"), str(reader.id))
 
 
-class Compaction(LeaseTest):
+class Compaction(FilesTest):
     SUMMARY = "SELECT count(*), sum(n), max(note), max(doc ->> 'k') FROM t"
+    RUNNING = "SELECT count(*) FROM sys.maintenance WHERE ended_at IS NULL"
 
     def fill_table(self):
         """Two parts in each of six partitions, too few for the background."""
@@ -436,6 +441,25 @@ class Compaction(LeaseTest):
         self.assertEqual(self.db.run("SELECT worker FROM sys.maintenance WHERE error IS NOT NULL"), str(doomed.id))
         self.wait_no_orphans()
 
+    def test_a_node_that_makes_no_progress_loses_its_merge(self):
+        self.start_cluster(compute_nodes=0, s3_timeout="2s")
+        self.fill_table()
+        stuck, expected = self.add_stuck_node(), self.db.run(self.SUMMARY)
+        self.db.run("OPTIMIZE TABLE t")
+        self.assertEqual(self.db.run(f"{self.SUMMARY}; SELECT count(*) FROM sys.parts"), f"{expected}\n6")
+        failed = self.db.run("SELECT error FROM sys.maintenance WHERE error IS NOT NULL")
+        self.assertEqual(failed, f"node {stuck.id} has made no progress for 4s")
+
+    def test_a_slow_node_keeps_its_merge(self):
+        self.start_cluster(compute_nodes=0, s3_timeout="1s")
+        self.db.run("CREATE TABLE t AS SELECT n, md5(n::text) FROM generate_series(1, 140000) n")
+        self.db.run("INSERT INTO t TABLE t")
+        slow = self.cluster.add_compute_node(maintenance_rate="4MB")
+        self.wait_listed()
+        self.db.run("OPTIMIZE TABLE t")
+        merges = "SELECT worker, error, ended_at - started_at > '4 s' FROM sys.maintenance WHERE kind = 'compaction'"
+        self.assertEqual(self.db.run(merges), f"{slow.id}||t")
+
     def test_a_cancel_stops_the_other_node(self):
         self.start_cluster(compute_nodes=1)
         self.fill_table()
@@ -445,7 +469,7 @@ class Compaction(LeaseTest):
             wait_until(lambda: len(self.bucket.held) == 2, "a part of each node")
             self.db.cancel(home.host, home.port)
             self.assertRaisesRegex(ServerError, "^57014", self.db.receive)
-            time.sleep(1)
+            wait_until(lambda: self.db.run(f"{self.RUNNING} AND worker IS NOT NULL") == "0", "the end of the lease")
         wait_until(lambda: self.nodes[0].metric("sightline_fragments_running") == 0, "the node to stop")
-        self.assertEqual(self.nodes[0].metric(COMPACTED), 0)
+        self.assertEqual(self.db.run("SELECT count(*) FROM sys.maintenance WHERE worker > 0 AND error IS NULL"), "0")
         wait_until(lambda: not any(map(LEASED.search, self.list_files())), "its part to be deleted")

@@ -26,6 +26,12 @@ SHUFFLED_READ = f"SELECT a.value + 0 * b.value FROM ({READ}) a FULL JOIN ({READ}
 FIRST_USER_OID = 16384
 LOAD_FILES, LOAD_ROWS = 8, 200
 LOAD = "INSERT INTO loads SELECT {}, n FROM read_csv('s3://parts/in/*.csv')"
+FEED_FILES, FEED_ROWS = 200, 100
+PIPELINE = """
+    CREATE TABLE fed (n bigint);
+    CREATE SOURCE feed (n bigint) TYPE file FORMAT json WITH (path = 's3://parts/in/feed/*', poll_interval = '2 s');
+    CREATE PIPELINE load_feed ON CHANGE INTO fed WITH (batch_size = 1000) AS TABLE feed
+"""
 # Small sets keep each read, and the check of it, short.
 VALUES_PER_KEY = 24
 # Any other error is a promise that nothing was written.
@@ -142,14 +148,26 @@ class Client:
         self.parameters = {"distributed_queries": "force"}
         while not self.workload.stopping.wait(self.random.uniform(0, 1)):
             if self.connect():
-                self.tenant.loads.append(self.execute(LOAD.format(len(self.tenant.loads)))[3])
+                batch, key = len(self.tenant.loads), f"in/copy/{self.tenant.name}"
+                self.workload.bucket.objects[key] = "".join(f"{batch}\t{n}\n" for n in range(LOAD_ROWS)).encode()
+                sql = self.random.choice([LOAD.format(batch), f"COPY loads FROM 's3://parts/{key}'"])
+                self.tenant.loads.append(self.execute(sql)[3])
+
+    def feed_pipeline(self):
+        """Adds enough files at a time for all nodes to load them."""
+        workload = self.workload
+        while not workload.stopping.wait(self.random.uniform(5, 25) if workload.fed_rows else 0):
+            firsts = range(workload.fed_rows, workload.fed_rows + FEED_FILES * FEED_ROWS, FEED_ROWS)
+            files = {f"in/feed/{first:09}.json": range(first, first + FEED_ROWS) for first in firsts}
+            workload.bucket.objects.update({key: b"".join(b'{"n": %d}\n' % n for n in ns) for key, ns in files.items()})
+            workload.fed_rows = firsts.stop
 
 
 class Workload:
     """Runs from `__enter__` to `__exit__`; then call `check`. With the cluster's `bucket` it also loads files."""
 
     def __init__(self, cluster, seed, tenants=3, writers=3, watchers=4, bucket=None):
-        self.cluster, self.random, self.bucket = cluster, random.Random(seed), bucket
+        self.cluster, self.random, self.bucket, self.fed_rows = cluster, random.Random(seed), bucket, 0
         for number in range(LOAD_FILES if bucket else 0):
             rows = "".join(f"{n}\n" for n in range(number, LOAD_ROWS, LOAD_FILES))
             bucket.objects[f"in/{number}.csv"] = f"n\n{rows}".encode()
@@ -157,16 +175,19 @@ class Workload:
         self.expected_states = set(FAILOVER_STATES)
         self.stopping, self.errors, self.unexpected, self.threads = threading.Event(), Counter(), [], []
         for tenant in self.tenants:
-            self._create_schema(tenant.name)
+            self._create(tenant.name, "ledger", SCHEMA)
             roles = [(Client.work, 15)] * writers + [(Client.watch, 30)] * watchers + [(Client.read_replicas, 15)]
             roles += [(Client.load_files, 60)] if bucket else []
+            if bucket and tenant is self.tenants[0]:
+                self._create(tenant.name, "fed", PIPELINE)
+                roles.append((Client.feed_pipeline, 60))
             for role, timeout in [*roles, (Client.read_in_stages, 15)]:
                 client = Client(self, tenant, lambda: list(cluster.nodes), self.random.random(), timeout)
                 self.threads.append(threading.Thread(target=self._run_client, args=(role, client), daemon=True))
 
-    def _create_schema(self, name):
-        exists = "SELECT to_regclass('ledger')"
-        wait_until(lambda: self.cluster.run(exists, name) or [self.cluster.run_once(SCHEMA, name)], "the schema")
+    def _create(self, name, table, script):
+        exists = f"SELECT to_regclass('{table}')"
+        wait_until(lambda: self.cluster.run(exists, name) or [self.cluster.run_once(script, name)], "the schema")
 
     def _run_client(self, role, client):
         try:
@@ -216,6 +237,14 @@ class Workload:
         wrong = [load for load in loads if load[2] not in allowed[load[1]]]
         return [f"{tenant.name}: wrong load {load}" for load in wrong] if found else [f"{tenant.name} has no load"]
 
+    def _check_pipeline(self):
+        def count_rows(sql):
+            return int(self.cluster.run(sql, self.tenants[0].name))
+
+        wait_until(lambda: count_rows("SELECT count(DISTINCT n) FROM fed") == self.fed_rows, "the pipeline's rows")
+        repeated = count_rows("SELECT count(*) FROM fed") - self.fed_rows
+        return [f"the pipeline has repeated {repeated} rows"] if repeated else []
+
     def check_files(self):
         """Waits until the bucket has only the parts that are listed."""
 
@@ -234,7 +263,7 @@ class Workload:
 
     def check(self):
         """Compares the histories with what the tenants' present homes hold."""
-        problems = list(self.unexpected)
+        problems = self.unexpected + (self._check_pipeline() if self.bucket else [])
         for tenant in self.tenants:
             history, final = tenant.history, self._read_final_state(tenant.name)
             problems += [f"{tenant.name}: {kind}: {evidence}" for kind, evidence in find_anomalies(history, final)]
@@ -249,4 +278,5 @@ class Workload:
         reads = sum(len(history.reads) for history in histories)
         draws = sum(len(history.sequence) + len(history.counter) for history in histories)
         loads = dict(Counter(outcome for tenant in self.tenants for outcome in tenant.loads))
-        return f"appends {dict(appends)}, loads {loads}, {reads} reads, {draws} draws, errors {dict(self.errors)}"
+        writes = f"appends {dict(appends)}, loads {loads}, {self.fed_rows} rows for the pipeline"
+        return f"{writes}, {reads} reads, {draws} draws, errors {dict(self.errors)}"

@@ -71,7 +71,8 @@ impl Backlog {
                 let Some(batch) = self.batches.pop_front() else { break };
                 self.queued_bytes -= batch.count_bytes();
                 let (partition, offset) = (batch.partition, batch.base_offset);
-                self.epochs.extend(batch.epoch.map(|epoch| (partition, epoch)));
+                let is_wanted = offset < self.find_limit(partition);
+                self.epochs.extend(batch.epoch.filter(|_| is_wanted).map(|epoch| (partition, epoch)));
                 let opened = batch.open(self.memory.as_ref());
                 self.current = Some(opened.map_err(|error| locate_error(error, partition, offset))?);
             }
@@ -82,10 +83,14 @@ impl Backlog {
         Ok(None)
     }
 
+    fn find_limit(&self, partition: i32) -> i64 {
+        self.limits.as_ref().map_or(i64::MAX, |limits| limits.get(&partition).copied().unwrap_or(0))
+    }
+
     fn decode_current(&mut self) -> Result<Option<Bytes>> {
+        let limit = self.current.as_ref().map_or(0, |records| self.find_limit(records.batch.partition));
         let Some(records) = &mut self.current else { return Ok(None) };
         let (partition, base_offset) = (records.batch.partition, records.batch.base_offset);
-        let limit = self.limits.as_ref().map_or(i64::MAX, |limits| limits.get(&partition).copied().unwrap_or(0));
         let next = self.offsets.entry(partition).or_default();
         if let Some(record) = self.deferred.take() {
             self.rows.write(partition, &record);
@@ -94,7 +99,7 @@ impl Backlog {
         while !self.rows.chunk.is_full() {
             let Some(record) = records.read_record().map_err(|error| locate_error(error, partition, base_offset))?
             else {
-                *next = records.batch.next_offset.max(*next);
+                *next = records.batch.next_offset.min(limit).max(*next);
                 self.current = None;
                 break;
             };

@@ -12,6 +12,7 @@ mod fetcher;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod messages;
+mod piece;
 mod position;
 mod reader;
 mod records;
@@ -27,6 +28,7 @@ use sightline_formats::Decoder;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
+use crate::piece::Piece;
 use crate::reader::TopicReader;
 use crate::settings::Settings;
 
@@ -67,5 +69,9 @@ impl SourceType for Kafka {
 
     async fn open(&self, context: &Context, spec: &SourceSpec, request: ReadRequest) -> Result<Box<dyn Reader>> {
         Ok(Box::new(TopicReader::open(context, spec, request).await?))
+    }
+
+    async fn open_piece(&self, context: &Context, spec: &SourceSpec, piece: &str) -> Result<Box<dyn Reader>> {
+        Ok(Box::new(TopicReader::open_piece(context, spec, Piece::parse(piece)?).await?))
     }
 }

@@ -12,7 +12,7 @@ pub(crate) type Offsets = BTreeMap<i32, i64>;
 /// For each partition, the epoch of the leader that wrote the last message read.
 pub(crate) type Epochs = BTreeMap<i32, i32>;
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Position {
     pub(crate) topic: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use sightline_connectors::Context;
 use sightline_connectors::failure::report_lost_connection;
-use sightline_connectors::stream::{Batch, ReadRequest, Reader, RotatedSecrets, SourceSpec};
+use sightline_connectors::stream::{self, Batch, ReadRequest, Reader, RotatedSecrets, SourceSpec, Start};
 use sightline_formats::Decoder;
 use sightline_types::error::{Error, Result};
 use tokio::time::{Instant, sleep, timeout};
@@ -16,7 +16,8 @@ use crate::HIDDEN_COLUMNS;
 use crate::backlog::{Backlog, RowWriter};
 use crate::cluster::Cluster;
 use crate::fetcher::{Fetcher, retry_transient};
-use crate::position::{Offsets, Position};
+use crate::piece::{Piece, divide_offsets};
+use crate::position::{Offsets, Position, report_missing_offset};
 use crate::settings::Settings;
 
 /// No fetch starts while this much is queued.
@@ -48,12 +49,34 @@ pub(crate) struct TopicReader {
 
 impl TopicReader {
     pub(crate) async fn open(context: &Context, spec: &SourceSpec, request: ReadRequest) -> Result<TopicReader> {
-        let settings = Settings::parse(spec)?;
-        let rows = RowWriter::new(Decoder::new(spec)?, spec.columns.len() + HIDDEN_COLUMNS.len(), settings.on_null);
-        let cluster = Arc::new(Cluster::new(context.clone(), settings));
-        let is_preview = request.is_preview;
-        let fetcher = Fetcher::open(cluster.clone(), &request.start, is_preview).await?;
-        let goals = list_ends(&fetcher);
+        let cluster = Arc::new(Cluster::new(context.clone(), Settings::parse(spec)?));
+        let fetcher = Fetcher::open(cluster.clone(), &request.start, request.is_preview).await?;
+        TopicReader::new(context, spec, cluster, fetcher, request.is_preview)
+    }
+
+    /// Like a preview, it stops at its ends and reports no offsets.
+    pub(crate) async fn open_piece(context: &Context, spec: &SourceSpec, piece: Piece) -> Result<TopicReader> {
+        let cluster = Arc::new(Cluster::new(context.clone(), Settings::parse(spec)?));
+        let mut fetcher = Fetcher::open(cluster.clone(), &Start::After(piece.start.format()), true).await?;
+        fetcher.partitions.retain(|index, _| piece.ends.contains_key(index));
+        for (index, partition) in &mut fetcher.partitions {
+            if partition.end < piece.ends[index] {
+                return Err(report_missing_offset(&cluster.settings.topic, *index, piece.ends[index]));
+            }
+            partition.end = piece.ends[index];
+        }
+        TopicReader::new(context, spec, cluster, fetcher, true)
+    }
+
+    fn new(
+        context: &Context,
+        spec: &SourceSpec,
+        cluster: Arc<Cluster>,
+        fetcher: Fetcher,
+        is_preview: bool,
+    ) -> Result<TopicReader> {
+        let (width, goals) = (spec.columns.len() + HIDDEN_COLUMNS.len(), list_ends(&fetcher));
+        let rows = RowWriter::new(Decoder::new(spec)?, width, cluster.settings.on_null);
         let backlog = Some(Box::new(Backlog::new(rows, is_preview.then(|| goals.clone()), context.memory.clone())));
         Ok(TopicReader {
             context: context.clone(),
@@ -123,23 +146,32 @@ impl TopicReader {
         self.goals.iter().all(|(index, goal)| backlog.offsets.get(index).is_some_and(|offset| offset >= goal))
     }
 
+    fn count_unread(&self, backlog: &Backlog) -> u64 {
+        let count = |(index, end): (i32, i64)| (end - backlog.offsets.get(&index).unwrap_or(&end)).max(0) as u64;
+        list_ends(&self.fetcher).into_iter().map(count).fold(0, u64::saturating_add)
+    }
+
+    fn get_position(&self, backlog: &Backlog) -> Position {
+        let (topic, topic_id) = (self.cluster.settings.topic.clone(), self.fetcher.topic_id.clone());
+        Position { topic, topic_id, offsets: backlog.offsets.clone(), epochs: backlog.epochs.clone() }
+    }
+
+    fn take_backlog(&mut self) -> Result<Box<Backlog>> {
+        self.backlog.take().ok_or_else(|| Error::internal("a Kafka reader was used after a failure"))
+    }
+
     fn finish_batch(&mut self, backlog: &mut Backlog) -> Batch {
         let is_at_end = self.has_reached_goals(backlog);
-        let ends = list_ends(&self.fetcher);
-        let count_unread = |(index, end): (&i32, &i64)| (end - backlog.offsets.get(index).unwrap_or(end)).max(0) as u64;
-        let lag = ends.iter().map(count_unread).fold(0, u64::saturating_add);
         if is_at_end {
-            self.goals = ends;
+            self.goals = list_ends(&self.fetcher);
         }
         self.has_returned = true;
-        let (topic, topic_id) = (self.cluster.settings.topic.clone(), self.fetcher.topic_id.clone());
         Batch {
             source_time: backlog.rows.time_us.filter(|_| !backlog.rows.chunk.is_empty()),
             chunk: backlog.rows.chunk.finish(),
-            position: Position { topic, topic_id, offsets: backlog.offsets.clone(), epochs: backlog.epochs.clone() }
-                .format(),
+            position: self.get_position(backlog).format(),
             is_at_end,
-            lag: Some(lag),
+            lag: Some(self.count_unread(backlog)),
             rotated_secrets: RotatedSecrets::default(),
         }
     }
@@ -148,8 +180,7 @@ impl TopicReader {
 #[async_trait]
 impl Reader for TopicReader {
     async fn read(&mut self, wait: Duration) -> Result<Batch> {
-        let mut backlog =
-            self.backlog.take().ok_or_else(|| Error::internal("a Kafka reader was used after a failure"))?;
+        let mut backlog = self.take_backlog()?;
         self.fill(&mut backlog, wait).await?;
         backlog.rows.decoder.forget_unknown_schemas();
         while !backlog.is_empty() && !backlog.rows.chunk.is_full() {
@@ -174,6 +205,34 @@ impl Reader for TopicReader {
         timeout(COMMIT_TIMEOUT, commit)
             .await
             .map_err(|_| report_lost_connection("the offsets were not reported in time"))?
+    }
+
+    fn measure_backlog(&self) -> Option<stream::Backlog> {
+        Some(stream::Backlog::Messages(self.count_unread(self.backlog.as_ref()?)))
+    }
+
+    fn divide_backlog(&self, count: usize, size: u64) -> Vec<String> {
+        let Some(backlog) = &self.backlog else { return Vec::new() };
+        let pieces = divide_offsets(&self.get_position(backlog), &list_ends(&self.fetcher), count, size);
+        pieces.iter().map(Piece::format).collect()
+    }
+
+    async fn pass_pieces(&mut self, positions: &[String]) -> Result<Batch> {
+        let passed = self.take_backlog()?;
+        let mut position = self.get_position(&passed);
+        for text in positions {
+            let Position { offsets, epochs, .. } = Position::parse(text)?;
+            position.epochs.retain(|index, _| !offsets.contains_key(index));
+            position.epochs.extend(epochs);
+            position.offsets.extend(offsets);
+        }
+        // What has been fetched ahead is loaded by now.
+        self.fetcher = Fetcher::open(self.cluster.clone(), &Start::After(position.format()), false).await?;
+        let mut backlog = Box::new(Backlog::new(passed.rows, None, self.context.memory.clone()));
+        self.add_partitions(&mut backlog);
+        let batch = self.finish_batch(&mut backlog);
+        self.backlog = Some(backlog);
+        Ok(batch)
     }
 }
 

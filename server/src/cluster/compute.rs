@@ -35,6 +35,7 @@ use super::startup::{check_advertised, refuse};
 use crate::http_ports::HttpPorts;
 use crate::interfaces::build_router;
 use crate::node::{VERSION, allow_connections, bind, engine_options, listen, open_database, record_usage, warn_of};
+use crate::outbound::Outbound;
 use crate::pg::listen::LoginOptions;
 use crate::running_config::{Consumers, RunningConfig, update_log_level};
 use crate::service::Service;
@@ -95,6 +96,8 @@ impl ComputeNode {
         let engine = Engine::open_compute(options, scratch, peer.identity(), meta, clock).await?;
         let database = open_database(&engine, &config, allow_connections(&config), secret_key)?;
         network.install(&database);
+        // For the pieces of pipelines.
+        sightline_foreign::install_network(&database, Arc::new(Outbound::allowing(&config.outbound_allow)));
         shared.database.get_or_init(|| Arc::clone(&database));
 
         let logins = watch::Sender::new(LoginOptions { tls: None, require_tls: false, timeout: Duration::ZERO });

@@ -140,6 +140,11 @@ impl Location {
 }
 
 impl Bucket {
+    /// How long a request is repeated.
+    pub fn timeout(&self) -> Duration {
+        self.options.timeout
+    }
+
     /// Checks that this server may still delete parts here, or list new ones.
     ///
     /// # Errors

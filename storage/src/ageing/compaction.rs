@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering;
 
 use roaring::{RoaringBitmap, RoaringTreemap};
 use sightline_parts::Cancel;
+use tokio_util::sync::CancellationToken;
 
 use super::Ager;
 use super::choice::{Group, Why};
@@ -47,6 +48,8 @@ pub(super) struct Compaction<'a> {
     pub(super) forgotten: Index,
     /// Ends it before its time; what it has written by then is deleted.
     pub(super) cancel: Cancel,
+    /// What sets `cancel`, unless the tenure ends.
+    pub(super) withdrawn: &'a CancellationToken,
     /// The node that merges the parts, unless it is this one.
     pub(super) worker: Option<NodeId>,
 }
@@ -106,7 +109,7 @@ impl Compaction<'_> {
         match self.worker {
             None => rewrite.run(&self.store, &ager.pace, &self.cancel, written).await?,
             Some(node) => {
-                let metas = ager.rewrite_on(node, self.tenure, rewrite, &self.cancel).await?;
+                let metas = ager.rewrite_on(node, self.tenure, rewrite, self.withdrawn).await?;
                 written.extend(metas.into_iter().map(|meta| WrittenPart { meta, numbers: Vec::new() }));
             }
         }

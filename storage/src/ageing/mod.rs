@@ -427,6 +427,7 @@ impl Ager {
             group,
             forgotten,
             cancel: cancel.clone(),
+            withdrawn,
             worker,
         };
         let work = async {

@@ -18,9 +18,10 @@ use sightline_parts::Cancel;
 use sightline_parts::cluster::lease::{Grant, Lease};
 use sightline_parts::format::PartMessage;
 use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
 
 use super::rewrite::{Rewrite, estimate_merge_bytes};
-use super::{Ager, ROOM_TICK, canceled};
+use super::{Ager, Pace, canceled};
 use crate::budget::Holder;
 use crate::cluster::{NodeId, Tenure};
 use crate::error::{Error, Result, SqlState};
@@ -44,7 +45,7 @@ pub trait Workers: Send + Sync {
     /// Calls [`Engine::serve_compaction`](crate::engine::Engine::serve_compaction) on a node. Dropping the future cancels that.
     ///
     /// # Errors
-    /// 08006 if the node is lost; 53000 if it declines; those of the call.
+    /// 08006 if the node is lost or makes no progress; 53000 if it declines; those of the call.
     async fn request_compaction(&self, node: NodeId, request: Bytes) -> Result<Bytes>;
 }
 
@@ -114,6 +115,10 @@ pub(super) fn is_declined(error: &Error) -> bool {
 }
 
 impl Ager {
+    pub(crate) fn fork_pace(&self) -> Pace {
+        self.pace.fork()
+    }
+
     /// The compute nodes and the members that may be given a compaction now.
     pub(super) fn list_workers(&self) -> (Vec<NodeId>, Vec<NodeId>) {
         let workers = self.remote.workers.get().filter(|_| self.store.bucket.is_some());
@@ -136,7 +141,7 @@ impl Ager {
         node: NodeId,
         tenure: &Tenure,
         rewrite: Rewrite,
-        cancel: &Cancel,
+        withdrawn: &CancellationToken,
     ) -> Result<Vec<PartMeta>> {
         let lease = Lease::open(&self.store, tenure.origin(), rewrite.tenant, rewrite.def.id);
         let (Some(mut lease), Some(workers)) = (lease, self.remote.workers.get()) else {
@@ -151,14 +156,10 @@ impl Ager {
             is_dense: rewrite.is_dense,
             is_hurried: self.pace.is_hurried(),
         };
-        let canceling = async {
-            while !cancel.load(Ordering::Relaxed) {
-                tokio::time::sleep(ROOM_TICK).await;
-            }
-        };
         let response = tokio::select! {
             response = workers.request_compaction(node, request.encode_to_vec().into()) => response,
-            () = canceling => Err(canceled()),
+            () = withdrawn.cancelled() => Err(canceled()),
+            () = tenure.closed.cancelled() => Err(canceled()),
         };
         if response.as_ref().is_err_and(is_declined) {
             lease.release();
@@ -174,8 +175,13 @@ impl Ager {
         lease.finish().await
     }
 
-    /// The holder's side of [`rewrite_on`](Ager::rewrite_on). It leaves no file after an error, or once `withdrawn` has returned.
-    pub(crate) async fn serve_rewrite(&self, request: &[u8], withdrawn: impl Future<Output = ()>) -> Result<Bytes> {
+    /// The holder's side of [`rewrite_on`](Ager::rewrite_on). It leaves no file after an error, or once it is `withdrawn`.
+    pub(crate) async fn serve_rewrite(
+        &self,
+        request: &[u8],
+        pace: &Arc<Pace>,
+        withdrawn: &CancellationToken,
+    ) -> Result<Bytes> {
         let decline = |reason| Error::new(SqlState::INSUFFICIENT_RESOURCES, reason);
         let _turn = self.remote.turn.try_acquire().map_err(|_| decline("it is busy"))?;
         let Request { grant, tenant, table, parts, part_bytes, is_dense, is_hurried } =
@@ -184,15 +190,15 @@ impl Ager {
         let bytes = 2 * part_bytes + estimate_merge_bytes(parts.iter().map(|(part, _)| part));
         let held = self.published.memory.try_hold(Holder::Maintenance, bytes);
         let _held = held.ok_or_else(|| decline("it has too little memory"))?;
-        let _urgency = is_hurried.then(|| self.pace.hurry());
+        let _urgency = is_hurried.then(|| pace.hurry());
         let rewrite =
             Rewrite { tenant: TenantId(tenant), def: Arc::new(table.try_into()?), parts, part_bytes, is_dense };
         let (store, cancel, mut written) = (self.store.for_grant(grant)?, Cancel::default(), Vec::new());
         let done = {
-            let mut work = pin!(rewrite.run(&store, &self.pace, &cancel, &mut written));
+            let mut work = pin!(rewrite.run(&store, pace, &cancel, &mut written));
             tokio::select! {
                 done = &mut work => done,
-                () = withdrawn => {
+                () = withdrawn.cancelled() => {
                     cancel.store(true, Ordering::Relaxed);
                     work.await.and(Err(canceled()))
                 }

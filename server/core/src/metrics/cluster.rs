@@ -58,8 +58,8 @@ pub(super) fn write_metrics(page: &mut Page, status: &ClusterStatus, node: NodeI
 pub(super) fn write_fragment_metrics(page: &mut Page, database: &Database) {
     let counts = Fragments::of(database).counts();
     let families = [
-        ("sent_total", "counter", "Shares of queries that this node has given to other nodes.", counts.sent),
-        ("retried_total", "counter", "Shares whose query ran again after a node declined or failed.", counts.retried),
+        ("sent_total", "counter", "Shares of queries and loads that this node has given to other nodes.", counts.sent),
+        ("retried_total", "counter", "Shares that ran again after a node declined or failed.", counts.retried),
         ("served_total", "counter", "Shares that this node has run for other nodes.", counts.served),
         ("declined_total", "counter", "Shares that this node has declined.", counts.declined),
         ("running", "gauge", "Shares that this node runs for other nodes now.", counts.running),

@@ -82,6 +82,7 @@ pub const LEDGER_LINKS: Links = Links {
     erased_rows: |session, table, columns| Box::pin(loads::find_erased_rows(session, table, columns)),
     erased_letters: |ctx, inputs| Box::pin(loads::find_erased_letters(ctx, inputs)),
     erased_keys: |ctx, table, column, keys| Box::pin(loads::find_erased_keys(ctx, table, column, keys)),
+    has_erasures: loads::has_erasures,
 };
 
 pub fn register(registry: &mut Registry) {

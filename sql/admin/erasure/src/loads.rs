@@ -11,6 +11,7 @@ use sightline_context::query::{QueryContext, run_blocking};
 use sightline_lifecycle::erasure::loads::{ErasedRows, LoadedColumn};
 use sightline_session::session::Session;
 use sightline_storage::catalog::TableDef;
+use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
 use sightline_types::hex::encode_hex;
 use sightline_types::ids::{ColumnId, TableId};
@@ -56,6 +57,15 @@ pub(crate) async fn find_erased_rows(
         }
     }
     Ok((erased.skipped.contains(&true) || !erased.cleared.is_empty()).then_some(erased))
+}
+
+pub(crate) fn has_erasures(snapshot: &TenantSnapshot, root: TableId) -> Result<bool> {
+    for rules in Header::find(snapshot)?.iter().flat_map(Header::list_entities) {
+        if Scope::of_tables(&snapshot.catalog, &rules)?.is_some_and(|scope| scope.changes(root)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 pub(crate) async fn find_erased_letters(ctx: &QueryContext, inputs: &[&[u8]]) -> Result<Vec<bool>> {

@@ -4,6 +4,7 @@
 //! way while one is used; it is written in pieces of which nothing is to be seen before all are there.
 
 use std::io::{self, Read, Seek, SeekFrom};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::Duration;
@@ -232,6 +233,11 @@ impl Object {
     pub(crate) fn again(&self, at: u64) -> Object {
         let (remote, source) = (self.remote.clone(), self.source.clone());
         Object { remote, source, size: self.size, at, piece: (0, Bytes::new()), ahead: None }
+    }
+
+    /// To be read as if it had only these bytes. Offsets stay those of the whole.
+    pub(crate) fn slice(&self, range: Range<u64>) -> Object {
+        Object { size: range.end, ..self.again(range.start) }
     }
 
     /// Some bytes of it.

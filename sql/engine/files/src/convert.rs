@@ -258,6 +258,8 @@ fn write_array_literal(text: &str, depth: usize, out: &mut String) -> Result<()>
 /// Builds the batches of one file.
 pub(crate) struct Converter<'a> {
     source: &'a Source,
+    /// What messages call the file, or its slice.
+    label: &'a str,
     context: &'a ReadContext,
     style: Style,
     schema: SchemaRef,
@@ -280,6 +282,7 @@ pub(crate) struct Converter<'a> {
 impl<'a> Converter<'a> {
     pub(crate) fn new(
         source: &'a Source,
+        label: &'a str,
         columns: &[FileColumn],
         schema: SchemaRef,
         context: &'a ReadContext,
@@ -291,6 +294,7 @@ impl<'a> Converter<'a> {
         let date_order = source.options.locale.order_option.unwrap_or(context.style.date_order);
         Converter {
             source,
+            label,
             context,
             style: Style { date_order, ..context.style.clone() },
             schema,
@@ -315,7 +319,7 @@ impl<'a> Converter<'a> {
         } else if !self.try_row(row) {
             return (self.skipped.bytes >= BATCH_BYTES).then(|| self.take_batch()).transpose();
         }
-        let place = || format!("{}, {} {}", source.label, source.unit(), row.line);
+        let place = || format!("{}, {} {}", self.label, source.unit(), row.line);
         self.totals_line = (source.may_have_totals() && row.has_totals_label()).then_some(row.line);
         for column in &mut self.columns {
             let cell = column.field.map_or(Cell { text: "", kind: Kind::Null }, |field| row.cell(field));
@@ -377,7 +381,7 @@ impl<'a> Converter<'a> {
         let malformed = |message: String| {
             let delimiter = char::from(source.dialect().map_or(b',', |dialect| dialect.delimiter)).to_string();
             let line = abbreviate(&row.cells().map(|cell| cell.text).collect::<Vec<_>>().join(&delimiter));
-            let place = format!("{}, {} {}: \"{line}\"", source.label, source.unit(), row.line);
+            let place = format!("{}, {} {}: \"{line}\"", self.label, source.unit(), row.line);
             Error::new(SqlState::BAD_COPY_FILE_FORMAT, message).context(place)
         };
         if let Some(short) = self.first_short_row.take() {
@@ -406,13 +410,13 @@ impl<'a> Converter<'a> {
         Ok(())
     }
 
-    /// Returns the last batch.
-    pub(crate) fn finish(&mut self) -> Result<Option<RecordBatch>> {
+    /// Returns the last batch. A slice may end before the file.
+    pub(crate) fn finish(&mut self, is_end_of_file: bool) -> Result<Option<RecordBatch>> {
         if let Some(error) = self.first_short_row.take() {
             return Err(error);
         }
-        if let Some(line) = self.totals_line {
-            self.context.warn(warn_of_totals(line, &self.source.label));
+        if let Some(line) = self.totals_line.filter(|_| is_end_of_file) {
+            self.context.warn(warn_of_totals(line, self.label));
         }
         self.skipped.report_count(self.context);
         if self.rows == 0 { Ok(None) } else { self.take_batch().map(Some) }

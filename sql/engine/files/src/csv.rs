@@ -125,6 +125,11 @@ pub(crate) fn find_line_end(data: &[u8], at: Option<usize>, last: bool) -> Optio
 }
 
 impl Dialect {
+    /// For rows from the middle of a file.
+    pub(crate) fn without_skip(&self) -> Dialect {
+        Dialect { skip_lines: 0, ..self.clone() }
+    }
+
     /// Splits the first record of `data`. Returns its length and its number of lines, or `None` if more input is needed.
     pub(crate) fn split(
         &self,

@@ -9,7 +9,7 @@
 //! A call in FROM ([`call`]) is a relation ([`table`]) of one or more files ([`source`]). [`csv`], [`json`] and [`xlsx`] read
 //! rows of text cells ([`row`]). From a sample of them, [`detect`] finds the header ([`layout`]) and the types ([`evidence`]),
 //! and [`convert`] builds the batches. [`parquet`] and [`avro`] have types of their own.
-//! An [`upload`] takes the same path into a table. In a cluster, each node may read a [`share`] of the files.
+//! An [`upload`] takes the same path into a table. In a cluster, each node may read a [`share`] of the files, for which a large one is [`cut`].
 //! [`export`] encodes Parquet and JSON for COPY TO. [`feed`] lists and reads files piece by piece, for sources.
 
 mod avro;
@@ -19,6 +19,7 @@ mod call;
 mod chunks;
 mod convert;
 mod csv;
+mod cut;
 mod detect;
 mod encoding;
 mod evidence;

@@ -7,8 +7,9 @@ use bytes::Bytes;
 use parquet::errors::Result as ParquetResult;
 use parquet::file::reader::{ChunkReader, Length};
 use sightline_storage::encryption::EncryptedReader;
+use sightline_types::error::Error;
 
-use crate::bucket::{Faults, Object};
+use crate::bucket::{Faults, Object, report_change};
 
 /// Of the folder, or of a bucket.
 #[derive(Debug)]
@@ -33,8 +34,17 @@ impl Opened {
     }
 
     /// The entity tag of an object; empty for other files.
-    pub(crate) fn tag(&self) -> &str {
+    pub fn tag(&self) -> &str {
         if let Opened::Remote(object) = self { object.tag() } else { "" }
+    }
+
+    /// Checks that an object is the one that was seen with this tag and size. A listing may have no tags.
+    ///
+    /// # Errors
+    /// 58030.
+    pub fn check_version(&self, name: &str, tag: &str, bytes: u64) -> Result<(), Error> {
+        let is_same = (tag.is_empty() || self.tag() == tag) && self.size()? == bytes;
+        if is_same { Ok(()) } else { Err(report_change(name)) }
     }
 
     /// What goes wrong with it from now on, where errors of readers do not tell.

@@ -193,7 +193,7 @@ pub(crate) fn read(
         return Err(broken(&ParquetError::General("its columns changed while it was read".into())));
     }
     let all = metadata.metadata().num_row_groups();
-    let row_groups = slice.map_or(Ok(0..all), |slice| slice.select_row_groups(&file, &source.path, all))?;
+    let row_groups = slice.map_or(Ok(0..all), |slice| slice.select_units(&file, &source.path, all))?;
     let infinities = stores_infinities(&metadata);
     let builder =
         ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata).with_row_groups(row_groups.collect());

@@ -1,6 +1,6 @@
-//! Divides the files of a relation, and the row groups of Parquet files, among the nodes of a cluster.
+//! Divides the files of a relation, and slices of large ones, among the nodes of a cluster.
 //!
-//! The node that has opened the relation decides its columns, from samples of all files. Another node is told those columns and
+//! The node that has opened the relation decides its columns, from samples of all files. Another node receives those columns and
 //! its files, and detects only how each of them is laid out, with the same sample. Both run the same version.
 
 use std::ops::Range;
@@ -49,7 +49,7 @@ pub(crate) struct Piece {
     pub(crate) slice: Option<Slice>,
 }
 
-/// Consecutive row groups of a Parquet file.
+/// Consecutive row groups of a Parquet file, or units of a text that is [cut](crate::cut).
 #[derive(Clone, Message)]
 pub(crate) struct Slice {
     #[prost(uint64, tag = "1")]
@@ -59,12 +59,14 @@ pub(crate) struct Slice {
     /// All nodes must read the same version of the object.
     #[prost(string, tag = "3")]
     tag: String,
+    #[prost(bool, tag = "4")]
+    is_guessed: bool,
 }
 
 impl Slice {
     /// # Errors
-    /// 58030 if the file, which has `count` row groups, is not the one that was divided.
-    pub(crate) fn select_row_groups(&self, file: &Opened, path: &str, count: usize) -> Result<Range<usize>> {
+    /// 58030 if the file, which has `count` units, is not the one that was divided.
+    pub(crate) fn select_units(&self, file: &Opened, path: &str, count: usize) -> Result<Range<usize>> {
         if file.tag() != self.tag || self.end > count as u64 {
             return Err(report_change(path));
         }
@@ -131,7 +133,7 @@ impl<'a> BucketFiles<'a> {
 
     /// Into how many pieces they can be divided.
     pub fn count(self) -> usize {
-        self.list_sources().map(|source| source.row_groups.max(1)).sum()
+        self.list_sources().map(|source| source.count_units()).sum()
     }
 
     /// Their size as stored.
@@ -154,12 +156,16 @@ impl<'a> BucketFiles<'a> {
         let (table, total) = (self.0, u128::from(self.count_bytes()) + 1);
         let (mut shares, mut before) = (vec![Vec::new(); nodes], 0);
         for source in self.list_sources() {
-            let (bytes, count) = (u128::from(source.bytes), source.row_groups.max(1) as u64);
+            let (bytes, is_guessed) = (u128::from(source.bytes), !source.is_typed());
+            // A cut makes every error cost a second attempt, so text is cut only where whole files would leave nodes idle.
+            let stays_whole = is_guessed && bytes * 2 * (nodes as u128) < total;
+            let count = if stays_whole { 1 } else { source.count_units() as u64 };
             // By where its middle is, as if the row groups of a file were equal.
             let find_node =
                 |n: &u64| (before + bytes * u128::from(2 * n + 1) / u128::from(2 * count)) * nodes as u128 / total;
             for run in Vec::from_iter(0..count).chunk_by(|a, b| find_node(a) == find_node(b)) {
-                let slice = Slice { start: run[0], end: run[0] + run.len() as u64, tag: source.tag.clone() };
+                let slice =
+                    Slice { start: run[0], end: run[0] + run.len() as u64, tag: source.tag.clone(), is_guessed };
                 let piece = Piece { path: source.path.clone(), slice: ((run.len() as u64) < count).then_some(slice) };
                 shares[find_node(&run[0]) as usize].push(Input { piece, source: Some(source.clone()) });
             }
@@ -177,6 +183,11 @@ impl<'a> BucketFiles<'a> {
 }
 
 impl FileShare {
+    /// Whether a file is cut by a guess, so that no error of the load can be trusted.
+    pub fn has_guesses(&self) -> bool {
+        self.pieces.iter().any(|piece| piece.slice.as_ref().is_some_and(|slice| slice.is_guessed))
+    }
+
     /// The relation with only these files. None of them is read yet.
     ///
     /// # Errors

@@ -15,10 +15,11 @@ use crate::avro::AvroFile;
 use crate::call::Call;
 use crate::convert::Converter;
 use crate::csv::{self, Dialect};
+use crate::cut::{RowStart, UNIT_BYTES, open_slice, report_bad_cut};
 use crate::detect::{FileColumn, Layout, Origin, detect_table};
 use crate::evidence::Locale;
 use crate::number::Separator;
-use crate::row::{Cell, DataRows, Kind, Row};
+use crate::row::{BlankRows, Cell, DataRows, Kind, Row};
 use crate::share::Slice;
 use crate::skipped::RejectedRows;
 use crate::table::ReadContext;
@@ -125,6 +126,8 @@ pub(crate) struct Source {
     pub(crate) tag: String,
     /// Of a Parquet file; 0 for others.
     pub(crate) row_groups: usize,
+    /// Whether it is JSON whose objects are not in a list.
+    has_bare_objects: bool,
     format: Format,
     layout: Layout,
     pub(crate) options: Options,
@@ -145,6 +148,7 @@ impl Source {
             bytes: 0,
             tag: String::new(),
             row_groups: 0,
+            has_bare_objects: false,
             format: Format::Parquet,
             layout: Layout::PLAIN,
             options: options.clone(),
@@ -201,11 +205,30 @@ impl Source {
             )?;
             (Format::Csv(dialect), table)
         };
+        source.has_bare_objects = function == Function::Json && sample.trim_ascii_start().starts_with(b"{");
         Ok(Source { format, layout, columns, encoding: Some(text.encoding), compression: text.compression, ..source })
     }
 
     pub(crate) fn dialect(&self) -> Option<&Dialect> {
         if let Format::Csv(dialect) = &self.format { Some(dialect) } else { None }
+    }
+
+    /// None unless it is text whose slices, each read by itself, have the rows of the whole.
+    fn find_row_start(&self) -> Option<RowStart<'_>> {
+        let is_stored =
+            self.compression.is_none() && self.encoding.is_some_and(|encoding| encoding.is_ascii_compatible());
+        let width = self.columns.iter().map(|column| column.field + 1).max()?;
+        match &self.format {
+            _ if !is_stored || self.layout.footer_rows > 0 || self.layout.blank_rows == BlankRows::Null => None,
+            Format::Csv(dialect) if !dialect.blanks => Some(RowStart::Csv(dialect, width)),
+            Format::Json(json::Shape::Objects { .. }) if self.has_bare_objects => Some(RowStart::JsonObject),
+            _ => None,
+        }
+    }
+
+    /// Into how many slices it can be divided at most.
+    pub(crate) fn count_units(&self) -> usize {
+        self.find_row_start().map_or(self.row_groups, |_| (self.bytes / UNIT_BYTES) as usize).max(1)
     }
 
     /// Whether it has a header row. `None` for formats that name their columns in another way.
@@ -303,11 +326,22 @@ impl Source {
         context: &ReadContext,
         send: &mut dyn FnMut(RecordBatch) -> bool,
     ) -> Result<()> {
-        let (file, path) = (root.open(&self.path)?, self.path.as_str());
-        let mut converter = Converter::new(self, columns, schema.clone(), context);
-        let mut data = DataRows::new(self.layout.last_head_line, self.layout.footer_rows, self.layout.blank_rows);
-        let mut wanted = true;
+        let (mut file, path) = (root.open(&self.path)?, self.path.as_str());
+        let (mut offset, mut is_last) = (0, true);
+        if let Some(slice) = slice.filter(|_| !self.is_typed()) {
+            let (rows, count) = (self.find_row_start().ok_or_else(report_bad_cut)?, self.count_units());
+            let units = slice.select_units(&file, path, count)?;
+            is_last = units.end == count;
+            (offset, file) = open_slice(&file, rows, units, count)?;
+        }
+        // The lines before a slice are not counted.
+        let label = if offset == 0 { self.label.clone() } else { format!("{} after byte {offset}", self.label) };
+        let last_head_line = if offset == 0 { self.layout.last_head_line } else { 0 };
+        let mut converter = Converter::new(self, &label, columns, schema.clone(), context);
+        let mut data = DataRows::new(last_head_line, self.layout.footer_rows, self.layout.blank_rows);
+        let (mut wanted, mut is_past_head) = (true, false);
         let mut visit = |row: &mut Row| {
+            is_past_head |= row.line > last_head_line;
             data.push(row, &mut |row| {
                 wanted = converter.push(row)?.is_none_or(&mut *send);
                 Ok(wanted)
@@ -318,7 +352,8 @@ impl Source {
             Format::Xlsx(sheet) => Workbook::open(file, path, false)?.read_rows(sheet, &mut visit)?,
             Format::Csv(dialect) => {
                 let text = bytes::text(file, path, self.encoding)?;
-                csv::read_rows(text.reader, dialect, path, true, context.line_max, &mut visit)?;
+                let dialect = if offset == 0 { dialect.clone() } else { dialect.without_skip() };
+                csv::read_rows(text.reader, &dialect, path, true, context.line_max, &mut visit)?;
             }
             Format::Json(shape) | Format::Avro(shape) => {
                 let text: Box<dyn Read> = match self.is_avro() {
@@ -330,11 +365,15 @@ impl Source {
                 json::read_rows(text, shape, path, &raw.collect::<Vec<_>>(), context.line_max, &mut visit)?;
             }
         }
+        // The next slice would take the rest of the head for data.
+        if !is_last && !is_past_head {
+            return Err(report_bad_cut());
+        }
         if let Some(line) = data.skipped_line.filter(|_| self.dialect().is_some()) {
-            let message = format!("rows without any value in {} are skipped, the first in line {line}", self.label);
+            let message = format!("rows without any value in {label} are skipped, the first in line {line}");
             context.warn(warning(message, "COPY FROM loads such rows as NULLs."));
         }
-        if wanted && let Some(batch) = converter.finish()? {
+        if wanted && let Some(batch) = converter.finish(is_last)? {
             send(batch);
         }
         Ok(())

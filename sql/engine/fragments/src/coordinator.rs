@@ -34,6 +34,8 @@ pub(crate) struct Attempt {
     /// The home is the last.
     pub nodes: Vec<NodeId>,
     pub is_ordered: bool,
+    /// Whether a file is cut where a row may not begin.
+    pub has_guesses: bool,
     pub links: Vec<Arc<Link>>,
     /// For each worker, the frame that opens the query.
     pub requests: Vec<Vec<u8>>,
@@ -92,7 +94,7 @@ async fn open_query(fragments: &Fragments, node: NodeId, request: &[u8]) -> Resu
             fragments.pause_node(node);
             "it is busy".to_owned()
         }
-        Response::Batch(_) | Response::Failed(_) => return Err(invalid_message()),
+        Response::Batch(_) | Response::Progress | Response::Failed(_) => return Err(invalid_message()),
     };
     channel.release();
     Err(Error::new(SqlState::INSUFFICIENT_RESOURCES, format!("node {node} has declined: {reason}")))

@@ -101,12 +101,8 @@ impl Query {
         let shares = ((rows + file_rows) / SHARE_ROWS_MIN) as usize;
         nodes.truncate(if is_forced { usize::MAX } else { shares.saturating_sub(1) });
         nodes.push(database.engine.node());
-        // Workers know only the committed catalog, and make functions from its types and definitions.
         let committed = database.engine.snapshot(ctx.identity.tenant)?;
-        let (known, own) = (&committed.catalog, &ctx.snapshot.catalog);
-        let is_alike =
-            Arc::ptr_eq(known, own) || (known.types == own.types && known.definitions.is_clone_of(&own.definitions));
-        if nodes.len() == 1 || !is_alike {
+        if nodes.len() == 1 || !is_alike(ctx, &committed) {
             return Ok(None);
         }
         let is_ordered = is_forced && rows < ORDERED_ROWS_MAX && file_rows == 0;
@@ -179,8 +175,14 @@ impl Query {
     }
 }
 
+/// Workers know only the committed catalog, and make functions from its types and definitions.
+pub(crate) fn is_alike(ctx: &QueryContext, committed: &TenantSnapshot) -> bool {
+    let (known, own) = (&committed.catalog, &ctx.snapshot.catalog);
+    Arc::ptr_eq(known, own) || (known.types == own.types && known.definitions.is_clone_of(&own.definitions))
+}
+
 /// Whether workers can check the rows of a destination. They look up its partitions in the committed catalog.
-fn is_known(ctx: &QueryContext, committed: &TenantSnapshot, destination: &Destination) -> bool {
+pub(crate) fn is_known(ctx: &QueryContext, committed: &TenantSnapshot, destination: &Destination) -> bool {
     let is_committed = |table: &Arc<TableDef>| committed.tables.get(&table.id).is_some_and(|known| known.def == *table);
     !is_in_tree(&ctx.snapshot.catalog, destination.root.id)
         || (is_committed(&destination.root) && is_committed(&destination.mapping.table))
@@ -239,6 +241,7 @@ impl Layout<'_> {
             plans.extend(task.plan);
             links.push(task.link);
         }
+        let has_guesses = inputs.iter().flat_map(|given| &given.files).any(FileShare::has_guesses);
         let needs_text = messages.iter().any(StageMessage::needs_text);
         let mut open = Open {
             version: describe_version(&ctx.database),
@@ -260,7 +263,10 @@ impl Layout<'_> {
         }
         let (nodes, is_ordered) = (self.nodes.to_vec(), self.is_ordered);
         let lease = destination.map(|(_, lease)| lease).into();
-        Ok((Attempt { id: open.id, nodes, is_ordered, links, requests, failed: Arc::default(), lease }, plans))
+        Ok((
+            Attempt { id: open.id, nodes, is_ordered, has_guesses, links, requests, failed: Arc::default(), lease },
+            plans,
+        ))
     }
 
     /// Returns the stage's plan with the home's shares, and what each node reads.

@@ -10,6 +10,7 @@
 
 mod codec;
 mod coordinator;
+mod holder;
 mod home;
 mod load;
 mod maintenance;
@@ -36,6 +37,7 @@ use futures::stream::BoxStream;
 use sightline_context::registry::{NodeState, Registry};
 use sightline_plan::distribute::Distributor;
 use sightline_plan::refine::NodePlanner;
+use sightline_session::exec::write::pieces::Dealer;
 
 pub use self::maintenance::share_maintenance;
 pub use self::node::{FragmentCounts, Fragments};
@@ -47,6 +49,9 @@ type Batches = BoxStream<'static, datafusion::common::Result<RecordBatch>>;
 
 /// Divides a query among compute nodes and the nodes that hold its tenant.
 pub const DISTRIBUTOR: Distributor = Distributor(home::distribute_query);
+
+/// Gives the pieces of COPY and of pipelines to the same nodes.
+pub const DEALER: Dealer = Dealer { list_workers: load::list_workers, deal: load::deal_pieces };
 
 /// Adds this feature to the registry.
 pub fn register(registry: &mut Registry) {

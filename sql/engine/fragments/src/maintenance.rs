@@ -9,10 +9,12 @@ use sightline_context::database::Database;
 use sightline_storage::ageing::Workers;
 use sightline_storage::cluster::{NodeId, NodeStatus};
 use sightline_types::error::{Error, Result, SqlState};
+use tokio_util::sync::CancellationToken;
 
 use crate::Fragments;
+use crate::holder::{Holder, hold_lease};
 use crate::node::is_available;
-use crate::protocol::{Compact, Request, Response, describe_version, invalid_message};
+use crate::protocol::{Compact, Request, Response, describe_version};
 use crate::transport::Channel;
 
 /// Weak, because the database holds the engine, which holds this.
@@ -37,32 +39,19 @@ impl Workers for Peers {
 
     async fn request_compaction(&self, node: NodeId, request: Bytes) -> Result<Bytes> {
         let database = self.0.upgrade().ok_or_else(|| Error::new(SqlState::ADMIN_SHUTDOWN, "the node is stopping"))?;
-        // It has not been asked yet, and may be of a release that cannot be.
-        let decline = |error| Error::new(SqlState::INSUFFICIENT_RESOURCES, "it cannot be reached").source(error);
-        let mut channel = Fragments::of(&database).connect(node).await.map_err(decline)?;
+        let holder = Holder::connect(&database, node).await?;
         let frame = Request::Compact(Compact { version: describe_version(&database), request }).to_frame();
         drop(database);
-        channel.send(&frame).await?;
-        let response = Response::decode(channel.receive().await?)?;
-        channel.release();
-        match response {
-            Response::Done(result) => Ok(result),
-            Response::Failed(error) => Err(error),
-            Response::Busy => Err(Error::new(SqlState::INSUFFICIENT_RESOURCES, "it is busy")),
-            Response::Declined(reason) => Err(Error::new(SqlState::INSUFFICIENT_RESOURCES, reason)),
-            Response::Batch(_) => Err(invalid_message()),
-        }
+        holder.request(&frame).await
     }
 }
 
-/// It takes the slot of a query, so that a node that stops waits for it.
 pub(crate) async fn serve_compaction(database: &Database, compact: &Compact, channel: &mut dyn Channel) -> Response {
-    let fragments = Fragments::of(database);
-    let Ok(_slot) = fragments.slots.try_acquire() else { return Response::Busy };
-    if compact.version != describe_version(database) {
-        return Response::Declined("it runs another version".to_owned());
-    }
-    let result = database.engine.serve_compaction(&compact.request, channel.wait_closed()).await;
-    fragments.compactions.fetch_add(u64::from(result.is_ok()), Ordering::Relaxed);
-    result.map_or_else(Response::Failed, Response::Done)
+    let (pace, withdrawn) = (database.engine.fork_maintenance_pace(), CancellationToken::new());
+    let work = async {
+        let result = database.engine.serve_compaction(&compact.request, &pace, &withdrawn).await?;
+        Fragments::of(database).compactions.fetch_add(1, Ordering::Relaxed);
+        Ok(result)
+    };
+    hold_lease(database, &compact.version, channel, work, || pace.count_steps(), &withdrawn).await
 }

@@ -24,6 +24,8 @@ const SLOTS_MIN: usize = 8;
 const LAG_MAX: u64 = 256;
 /// How long a busy or lost node is not used.
 const PAUSE: Duration = Duration::from_secs(1);
+/// How long a node gets no pieces of a tenant after it has failed one. It may be unable to reach the source, and slow to notice.
+const LOAD_PAUSE: Duration = Duration::from_secs(60);
 
 /// One for each node.
 pub struct Fragments {
@@ -31,6 +33,8 @@ pub struct Fragments {
     pub(crate) slots: Semaphore,
     slot_count: usize,
     paused: Mutex<HashMap<NodeId, Instant>>,
+    /// When each node last failed a piece of a tenant's load.
+    failed_loads: Mutex<HashMap<(NodeId, TenantId), Instant>>,
     /// Its own queries and those of other nodes, by their ids.
     pub(crate) executions: Mutex<HashMap<u64, Arc<Execution>>>,
     pub(crate) sent: AtomicU64,
@@ -69,6 +73,7 @@ impl Fragments {
             slots: Semaphore::new(slot_count),
             slot_count,
             paused: Mutex::default(),
+            failed_loads: Mutex::default(),
             executions: Mutex::default(),
             sent: AtomicU64::new(0),
             retried: AtomicU64::new(0),
@@ -118,6 +123,16 @@ impl Fragments {
             replicas.filter(|replica| status.nodes.iter().any(|n| n.def.id == replica.node && is_fit(n, replica.lag)));
         workers.extend(fit.map(|replica| replica.node).filter(|node| *node != database.engine.node()));
         Ok(workers)
+    }
+
+    pub(crate) fn pause_loads(&self, node: NodeId, tenant: TenantId) {
+        let mut failed = self.failed_loads.lock();
+        failed.retain(|_, since| since.elapsed() < LOAD_PAUSE);
+        failed.insert((node, tenant), Instant::now());
+    }
+
+    pub(crate) fn has_paused_loads(&self, node: NodeId, tenant: TenantId) -> bool {
+        self.failed_loads.lock().get(&(node, tenant)).is_some_and(|since| since.elapsed() < LOAD_PAUSE)
     }
 
     pub(crate) fn pause_node(&self, node: NodeId) {

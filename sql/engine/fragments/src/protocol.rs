@@ -24,11 +24,11 @@ use uuid::Uuid;
 use crate::codec::expr::Expression;
 use crate::codec::functions::Functions;
 use crate::codec::plan::{Columns, Node, PlanDecoder, encode_plan};
-use crate::load::LoadMessage;
+use crate::load::{LoadMessage, PieceRequest};
 use crate::stage::{Exchange, Stage, StageInput};
 
 /// Tells apart builds of one version whose messages differ.
-const REVISION: u32 = 2;
+const REVISION: u32 = 3;
 
 #[derive(prost::Oneof)]
 pub(crate) enum Request {
@@ -47,11 +47,14 @@ pub(crate) enum Request {
     /// Answered when the parts are written. It belongs to no query.
     #[prost(message, tag = "5")]
     Compact(Compact),
+    /// The same for a piece of a load.
+    #[prost(message, tag = "6")]
+    Piece(Box<PieceRequest>),
 }
 
 #[derive(Message)]
 struct Frame {
-    #[prost(oneof = "Request", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "Request", tags = "1, 2, 3, 4, 5, 6")]
     request: Option<Request>,
 }
 
@@ -449,6 +452,8 @@ pub(crate) enum Response {
     Declined(String),
     /// It already runs as many queries as it may.
     Busy,
+    /// The holder of a lease has made progress, and will send more.
+    Progress,
     Failed(Error),
 }
 
@@ -460,6 +465,7 @@ impl Response {
             Response::Done(report) => frame(b'Z', report),
             Response::Declined(reason) => frame(b'D', reason.as_bytes()),
             Response::Busy => frame(b'W', &[]),
+            Response::Progress => frame(b'P', &[]),
             Response::Failed(error) => frame(b'E', &encode_error(error)),
         }
     }
@@ -471,6 +477,7 @@ impl Response {
             [b'Z'] => Response::Done(body),
             [b'D'] => Response::Declined(String::from_utf8_lossy(&body).into_owned()),
             [b'W'] => Response::Busy,
+            [b'P'] => Response::Progress,
             [b'E'] => Response::Failed(decode_error(body)?),
             _ => return Err(invalid_message()),
         })

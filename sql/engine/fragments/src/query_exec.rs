@@ -69,14 +69,19 @@ impl Planned {
 
     /// Whether another attempt might not have this error.
     fn may_avoid(&self, error: &Error) -> bool {
-        let code = error.code();
-        let class = &code.as_str()[..2];
         match self.is_load {
-            true if code == QUOTA_EXCEEDED || is_too_scattered(error) => false,
-            true => NODE_ERRORS.contains(&class) || ACCESS_ERRORS.contains(&class),
-            false => self.attempt.is_some() && NODE_ERRORS.contains(&class),
+            true if self.attempt.as_ref().is_some_and(|attempt| attempt.has_guesses) => error.code() != QUOTA_EXCEEDED,
+            true => is_fault_of_writer(error),
+            false => self.attempt.is_some() && NODE_ERRORS.contains(&&error.code().as_str()[..2]),
         }
     }
+}
+
+/// Whether another node might write the same rows without this error.
+pub(crate) fn is_fault_of_writer(error: &Error) -> bool {
+    let code = error.code();
+    let is_of_node = [&NODE_ERRORS[..], &ACCESS_ERRORS].concat().contains(&&code.as_str()[..2]);
+    is_of_node && code != QUOTA_EXCEEDED && !is_too_scattered(error)
 }
 
 impl DistributedQueryExec {

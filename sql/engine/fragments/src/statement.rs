@@ -5,6 +5,7 @@
 use sightline_context::login::Login;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use datafusion::catalog::TableProvider;
 use datafusion::logical_expr::LogicalPlan;
@@ -14,6 +15,7 @@ use parking_lot::Mutex;
 use sightline_context::catalog::by_oid::ByOid;
 use sightline_context::database::{Database, Registered, SessionInfo, identity_of};
 use sightline_context::memory::Owner;
+use sightline_context::meter::ReadMeter;
 use sightline_context::notify::NotifyState;
 use sightline_context::query::{PlanScope, QueryContext};
 use sightline_context::resolve::has_signed_names;
@@ -30,8 +32,10 @@ use sightline_types::ids::{META_GROUP, RoleId, TableId, TenantId};
 use sightline_types::sql_type::SqlType;
 use tokio_util::sync::CancellationToken;
 
-use crate::protocol::{Open, Setting, Statement, decode_values, encode_values, invalid_message};
+use crate::protocol::{Setting, Statement, TableRows, decode_values, encode_values, invalid_message};
 
+/// A node that needs longer to apply the statement's snapshot declines.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Planning a longer text moves the thread's other tasks away first.
 const LONG_TEXT_BYTES: usize = 512;
 
@@ -142,17 +146,34 @@ async fn plan_text(
     Ok((!needs_session()).then_some(plan))
 }
 
-/// Waits until this node has all that the query sees, and returns its tenant.
-pub(crate) async fn catch_up(database: &Database, open: &Open) -> Result<Arc<TenantSnapshot>> {
-    let (engine, statement) = (&database.engine, &open.statement);
+/// Returns the context of another node's statement, as soon as this node has all that it sees. An error is a reason to decline.
+pub(crate) async fn join_statement(
+    database: &Arc<Database>,
+    statement: &Statement,
+    home: NodeId,
+    scans: &[TableRows],
+) -> Result<Arc<QueryContext>> {
+    let lagging = |_| Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "it lags behind");
+    let caught_up = tokio::time::timeout(CATCH_UP_TIMEOUT, catch_up(database, statement, home, scans)).await;
+    let ctx = open_context(database, caught_up.map_err(lagging)??, statement)?;
+    ctx.limits.meter().renew_lease().await?;
+    Ok(ctx)
+}
+
+async fn catch_up(
+    database: &Database,
+    statement: &Statement,
+    home: NodeId,
+    scans: &[TableRows],
+) -> Result<Arc<TenantSnapshot>> {
+    let engine = &database.engine;
     let tenant = TenantId(statement.tenant);
     if engine.meta().version < statement.meta_version {
         engine.barrier(&[META_GROUP]).await?;
     }
     if let Some(copies) = engine.copies() {
-        let home = NodeId(*open.nodes.last().ok_or_else(invalid_message)?);
         let parts =
-            open.scans.iter().flat_map(|scan| scan.parts.iter().map(|part| (TableId(scan.table), part.path.clone())));
+            scans.iter().flat_map(|scan| scan.parts.iter().map(|part| (TableId(scan.table), part.path.clone())));
         let parts = parts.collect();
         return copies.fetch_tenant(home, tenant, statement.catalog_version, parts).await;
     }
@@ -166,7 +187,7 @@ pub(crate) async fn catch_up(database: &Database, open: &Open) -> Result<Arc<Ten
 ///
 /// # Errors
 /// 55000 if the tenant's catalog has changed since; 42704, 3D000.
-pub(crate) fn open_context(
+fn open_context(
     database: &Arc<Database>,
     snapshot: Arc<TenantSnapshot>,
     statement: &Statement,

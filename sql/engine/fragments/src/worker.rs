@@ -1,8 +1,7 @@
-//! Answers the requests of other nodes: to take part in a query, for the rows of a task, and to merge parts.
+//! Answers the requests of other nodes: to take part in a query, for the rows of a task, to load a piece, and to merge parts.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use datafusion::common::Result as PlanResult;
 use datafusion::execution::memory_pool::MemoryConsumer;
@@ -10,7 +9,6 @@ use futures::TryStreamExt;
 use prost::Message;
 use sightline_context::database::Database;
 use sightline_context::error::from_datafusion;
-use sightline_context::meter::ReadMeter;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
 use sightline_macros::boxed;
@@ -25,17 +23,15 @@ use sightline_types::error::{Error, Result, SqlState};
 use crate::Fragments;
 use crate::codec::functions::Functions;
 use crate::codec::plan::PlanDecoder;
+use crate::load::serve_piece;
 use crate::maintenance::serve_compaction;
 use crate::protocol::{Fetch, Open, Request, Response, describe_version, encode_batch, invalid_message};
 use crate::runtime::channel::Traffic;
 use crate::runtime::execution::{Execution, ExecutionGuard, report_end};
-use crate::statement::{OpenedFiles, catch_up, open_context, plan_on_worker};
+use crate::statement::{OpenedFiles, join_statement, plan_on_worker};
 use crate::tables::restore_table;
 use crate::task::{Task, plan_task};
 use crate::transport::{Channel, FRAME_BYTES_MAX};
-
-/// A node that needs longer to apply the statement's snapshot declines.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Responds to one request.
 ///
@@ -47,6 +43,7 @@ pub async fn serve_request(database: &Arc<Database>, request: &[u8], channel: &m
         Request::Open(open) => Box::pin(serve_query(database, &open, request.len(), channel)).await?,
         Request::Fetch(fetch) => serve_rows(Fragments::of(database), &fetch, channel).await?,
         Request::Compact(compact) => Box::pin(serve_compaction(database, &compact, channel)).await,
+        Request::Piece(piece) => Box::pin(serve_piece(database, &piece, channel)).await,
         Request::SetPlan(_) | Request::Finish(()) => return Err(invalid_message()),
     };
     channel.send(&last.encode()).await
@@ -78,7 +75,9 @@ async fn serve_query(
             Request::Finish(()) => {
                 return Ok(Response::Done(guard.0.build_report().encode_to_vec().into()));
             }
-            Request::Open(_) | Request::Fetch(_) | Request::Compact(_) => return Err(invalid_message()),
+            Request::Open(_) | Request::Fetch(_) | Request::Compact(_) | Request::Piece(_) => {
+                return Err(invalid_message());
+            }
         }
     }
 }
@@ -123,13 +122,11 @@ async fn start_execution(
     open: &Open,
     bytes: usize,
 ) -> Result<(ExecutionGuard, impl Send + use<>)> {
-    let decline = |reason| Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, reason);
     if open.version != describe_version(database) {
-        return Err(decline("it runs another version"));
+        return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "it runs another version"));
     }
-    let caught_up = tokio::time::timeout(CATCH_UP_TIMEOUT, catch_up(database, open)).await;
-    let ctx = open_context(database, caught_up.map_err(|_| decline("it lags behind"))??, &open.statement)?;
-    ctx.limits.meter().renew_lease().await?;
+    let home = NodeId(*open.nodes.last().ok_or_else(invalid_message)?);
+    let ctx = join_statement(database, &open.statement, home, &open.scans).await?;
     // The frame, the decoded request, and its hot rows.
     let reservation = MemoryConsumer::new("distributed request").register(&ctx.memory.pool());
     reservation.try_grow(3 * bytes).map_err(from_datafusion)?;

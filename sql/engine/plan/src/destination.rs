@@ -26,7 +26,7 @@ pub struct RowMapping {
     pub constants: Vec<Option<ScalarValue>>,
 }
 
-/// Is told how many rows have been written.
+/// Receives the number of rows that have been written.
 pub type ProgressListener = Box<dyn Fn(u64) + Send + Sync>;
 
 /// Shared by a query and the writer that reads it. The query either returns all its rows, or none and sets `lease`.

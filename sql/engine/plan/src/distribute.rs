@@ -64,7 +64,7 @@ impl Source {
 }
 
 /// Whether distribution is forced; none if it is off.
-fn read_mode(ctx: &QueryContext) -> Option<bool> {
+pub fn read_mode(ctx: &QueryContext) -> Option<bool> {
     let mode = ctx.database.engine.is_clustered().then(|| ctx.settings.get(SETTING))??;
     (mode != "off").then_some(mode != "on")
 }

@@ -18,10 +18,12 @@ use sightline_context::registry::{NodeState, Registry};
 /// Removes a tenant's name from its stored SQL.
 pub const QUALIFIER_REMOVER: QualifierRemover = QualifierRemover(statement::stored_sql::remove_tenant_qualifiers);
 
-/// Registers the cache of partition trees, the statements about collations and statistics, and those that stand for TimescaleDB's functions.
+/// Registers the cache of partition trees, the statements about collations and statistics, those that stand for TimescaleDB's functions,
+/// and the reader of COPY's pieces.
 pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|_| Ok(exec::write::route::TreeCache::default())));
     registry.add(statement::table::hypertable::STATEMENTS);
     registry.add(statement::collation::STATEMENTS);
     registry.add(statement::statistics::STATEMENTS);
+    registry.add(statement::copy::ranges::READER);
 }

@@ -5,12 +5,14 @@ use std::sync::OnceLock;
 use sightline_context::catalog::dump::DumpCatalogBuilder;
 
 use crate::exec::write::expect::Expectations;
+use crate::exec::write::pieces::Dealer;
 use crate::hooks::DumpRestore;
 
 static INSTALLED: OnceLock<Links> = OnceLock::new();
 
 /// The providers that this crate calls.
 pub struct Links {
+    pub dealer: Dealer,
     pub dump_catalog_builder: DumpCatalogBuilder,
     pub dump_restore: DumpRestore,
     pub expectations: Expectations,

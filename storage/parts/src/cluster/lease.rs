@@ -51,6 +51,8 @@ pub struct Lease {
     ledger: Arc<Ledger>,
     origin: Origin,
     grant: Grant,
+    /// Its own, and those of the leases that it has absorbed.
+    ids: Vec<u64>,
     /// The table's.
     folder: String,
     parts: Vec<PartMeta>,
@@ -65,7 +67,16 @@ impl Lease {
         let (generation, may_shred) = (store.choose_generation(tenant), store.may_shred());
         let grant = Grant { id: ledger.open_lease(), term: origin.term, generation, may_shred };
         let (store, folder) = (store.clone(), format!("{FOLDER}/{tenant}/{table}/"));
-        Some(Lease { store, ledger, origin, grant, folder, parts: Vec::new(), may_have_files: true })
+        Some(Lease {
+            store,
+            ledger,
+            origin,
+            grant,
+            ids: vec![grant.id],
+            folder,
+            parts: Vec::new(),
+            may_have_files: true,
+        })
     }
 
     pub fn grant(&self) -> Grant {
@@ -92,6 +103,17 @@ impl Lease {
         Ok(())
     }
 
+    /// Takes over another lease whose holder has reported, so that both are finished or dropped together.
+    ///
+    /// # Panics
+    /// If it is of another table or tenure.
+    pub fn absorb(&mut self, mut other: Lease) {
+        assert_eq!((other.origin, &other.folder), (self.origin, &self.folder), "one command lists the parts of both");
+        self.ids.append(&mut other.ids);
+        self.parts.append(&mut other.parts);
+        other.release();
+    }
+
     /// Ends it after all holders have reported. The caller must propose or discard the parts.
     ///
     /// # Errors
@@ -112,20 +134,22 @@ impl Lease {
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        self.ledger.close_lease(self.grant.id);
+        self.ids.iter().for_each(|id| self.ledger.close_lease(*id));
         let (true, Ok(runtime)) = (self.may_have_files, tokio::runtime::Handle::try_current()) else { return };
-        let (store, folder, id) = (self.store.clone(), std::mem::take(&mut self.folder), self.grant.id);
+        let (store, folder, ids) =
+            (self.store.clone(), std::mem::take(&mut self.folder), std::mem::take(&mut self.ids));
         drop(runtime.spawn(async move {
-            if let Err(error) = delete_leased(&store, &folder, id).await {
+            if let Err(error) = delete_leased(&store, &folder, &ids).await {
                 tracing::warn!(%error, "could not delete the parts of a lost lease; a later sweep will");
             }
         }));
     }
 }
 
-async fn delete_leased(store: &PartStore, folder: &str, id: u64) -> Result<()> {
+async fn delete_leased(store: &PartStore, folder: &str, ids: &[u64]) -> Result<()> {
     let Some(bucket) = &store.bucket else { return Ok(()) };
-    let (folder, is_leased) = (folder.trim_end_matches('/'), move |path: &str| find_lease(path) == Some(id));
+    let (folder, is_leased) =
+        (folder.trim_end_matches('/'), |path: &str| find_lease(path).is_some_and(|id| ids.contains(&id)));
     let (mut objects, mut paths) = (bucket.objects.list(Some(&object_path(folder))), Vec::new());
     while let Some(object) = objects.try_next().await? {
         paths.extend(is_leased(object.location.as_ref()).then(|| object.location.to_string()));

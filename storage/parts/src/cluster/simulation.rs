@@ -100,16 +100,24 @@ impl World {
     }
 
     fn commit_load(&mut self, load: usize) {
-        let Some(lease) = self.leases.get_mut(load).and_then(|lease| lease.take_if(|l| !l.parts().is_empty())) else {
+        let Some(mut lease) = self.take_reported(load) else { return };
+        // As if the next one were a piece of the same statement.
+        self.take_reported(load + 1).into_iter().for_each(|next| lease.absorb(next));
+        self.sweep_files();
+        if self.rng.u32(..5) == 0 {
             return;
-        };
+        }
         let parts = lease.finish().now_or_never().unwrap().unwrap();
         self.sweep_files();
         assert!(self.ledger.advance(parts.iter().map(|part| part.path.as_str()), Stage::Proposed));
-        for part in parts.into_iter().map(Arc::new) {
+        for (load, part) in (load..).zip(parts.into_iter().map(Arc::new)) {
             self.ledger.pin(&part);
             self.listed.push((load, part));
         }
+    }
+
+    fn take_reported(&mut self, load: usize) -> Option<Lease> {
+        self.leases.get_mut(load)?.take_if(|lease| !lease.parts().is_empty())
     }
 
     fn sweep_files(&mut self) {

@@ -200,6 +200,32 @@ impl CopyDecoder {
         self
     }
 
+    /// Reads text or csv that follows so many lines, the header among them. `ending` is what has ended those, if that is known.
+    pub fn after_lines(mut self, count: u64, ending: &[u8]) -> CopyDecoder {
+        (self.line_number, self.header, self.lines) = (count, false, self.lines.continued(ending));
+        self
+    }
+
+    /// The number of the last complete line.
+    pub fn count_lines(&self) -> u64 {
+        self.line_number
+    }
+
+    /// The bytes that end each line; none before the first has ended.
+    pub fn get_line_ending(&self) -> &'static [u8] {
+        self.lines.get_ending()
+    }
+
+    /// Whether the data so far stops between two rows.
+    pub fn is_between_rows(&self) -> bool {
+        self.pending.is_empty()
+    }
+
+    /// Whether the end mark has been read.
+    pub fn has_ended(&self) -> bool {
+        self.ended
+    }
+
     /// Takes the next bytes, cut anywhere.
     ///
     /// # Errors

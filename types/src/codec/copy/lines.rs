@@ -19,6 +19,17 @@ enum LineEnd {
     Loose,
 }
 
+impl LineEnd {
+    fn as_bytes(self) -> &'static [u8] {
+        match self {
+            LineEnd::Lf => b"\n",
+            LineEnd::CrLf => b"\r\n",
+            LineEnd::Cr => b"\r",
+            LineEnd::Unknown | LineEnd::Loose => b"",
+        }
+    }
+}
+
 /// Finds the ends of lines.
 pub(super) struct Lines {
     csv: bool,
@@ -48,6 +59,17 @@ impl Lines {
     /// Lets each line end as it likes, or with `only_cr` all by a carriage return.
     pub(super) fn loose(self, only_cr: bool) -> Lines {
         Lines { line_end: if only_cr { LineEnd::Cr } else { LineEnd::Loose }, ..self }
+    }
+
+    /// Continues after other lines, which have ended with these bytes. Without any, the next line decides.
+    pub(super) fn continued(self, ending: &[u8]) -> Lines {
+        let known = [LineEnd::Lf, LineEnd::CrLf, LineEnd::Cr].into_iter().find(|end| end.as_bytes() == ending);
+        Lines { line_end: known.unwrap_or(LineEnd::Unknown), first: false, ..self }
+    }
+
+    /// The bytes that end each line; none while that is open.
+    pub(super) fn get_ending(&self) -> &'static [u8] {
+        self.line_end.as_bytes()
     }
 
     /// Where the line that starts at `start` ends, and where the next one starts; none if it is not complete. With `last`

@@ -3,7 +3,10 @@
 //! Each attempt has a [lease](sightline_storage::table::Lease) of its own. The last stage ends in a [`WriteExec`], whose rows are
 //! [`Progress`] messages. The home charges them as they come, and keeps the lease only if every node has reported its parts. So
 //! an attempt that fails leaves nothing, and can be repeated at any point.
+//!
+//! COPY and pipelines have no stages. Their input is dealt in [`pieces`].
 
+mod pieces;
 mod write_exec;
 
 use std::sync::Arc;
@@ -24,6 +27,7 @@ use sightline_types::column::Column;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
+pub(crate) use self::pieces::{PieceRequest, deal_pieces, list_workers, serve_piece};
 pub(crate) use self::write_exec::WriteExec;
 use crate::Batches;
 use crate::coordinator::Attempt;

@@ -126,7 +126,7 @@ impl Peer {
                 }
                 Response::Done(_) => Ok(None),
                 Response::Failed(error) => Err(error),
-                Response::Busy | Response::Declined(_) => Err(invalid_message()),
+                Response::Busy | Response::Progress | Response::Declined(_) => Err(invalid_message()),
             };
             channel.release();
             end.map_err(to_datafusion)

@@ -78,7 +78,7 @@ fn has_node(plan: &LogicalPlan, test: fn(&LogicalPlan) -> Result<bool>) -> Resul
 }
 
 /// Whether a plan or one of its subqueries acts.
-pub(crate) fn plan_acts(plan: &LogicalPlan) -> Result<bool> {
+pub fn plan_acts(plan: &LogicalPlan) -> Result<bool> {
     has_node(plan, |node| has_expression(node, expr_acts))
 }
 

@@ -4,11 +4,12 @@
 //! what is missing, NOT NULL and CHECK. The writer gathers them: few rows become one `Append` of the command, many go
 //! to parts while they come ([`BulkWriter`]) and the command only names the parts. Either way nothing is visible or
 //! durable before the command is, and all of it is then. In a cluster with a bucket, the nodes that compute the rows of a large query
-//! each write their own ([`ShareWriter`]), and the writer gets only the parts.
+//! each write their own ([`ShareWriter`]), and the writer gets only the parts. So they do with the [`pieces`] of COPY and of pipelines.
 
 mod distinct;
 pub mod expect;
 mod generated;
+pub mod pieces;
 pub(crate) mod route;
 mod shape;
 mod share;
@@ -240,12 +241,25 @@ impl TableWriter {
         sources: &[Column],
         report_progress: ProgressListener,
     ) -> Result<RowStream> {
-        if self.database.engine.has_leases() && self.screen.is_none() && planned.query.is_some() {
-            let mapping = self.shape.to_mapping(&planned.columns, sources)?;
+        if planned.query.is_some() {
+            self.open_destination(&planned.columns, sources, report_progress)?;
+        }
+        run_into(ctx, planned, parameters, self.destination.clone()).await
+    }
+
+    /// Lets other nodes write the rows, unless they cannot.
+    fn open_destination(
+        &mut self,
+        columns: &Arc<[Column]>,
+        sources: &[Column],
+        report_progress: ProgressListener,
+    ) -> Result<Option<&Arc<Destination>>> {
+        if self.database.engine.has_leases() && self.screen.is_none() {
+            let mapping = self.shape.to_mapping(columns, sources)?;
             self.destination =
                 mapping.map(|mapping| Arc::new(Destination::new(mapping, self.table.clone(), report_progress)));
         }
-        run_into(ctx, planned, parameters, self.destination.clone()).await
+        Ok(self.destination.as_ref())
     }
 
     /// The rows that it has taken so far.
@@ -255,13 +269,7 @@ impl TableWriter {
 
     /// The first row of a batch that cannot be written, and why.
     pub fn first_wrong(&mut self, batch: &RecordBatch) -> Option<(usize, Error)> {
-        let (mut from, mut to) = (0, batch.num_rows());
-        while to - from > 1 {
-            let middle = from + (to - from) / 2;
-            if self.shape.apply(batch.slice(from, middle - from)).is_err() { to = middle } else { from = middle }
-        }
-        let wrong = self.shape.apply(batch.slice(from, to - from)).err()?;
-        Some((from, wrong))
+        self.shape.find_first_wrong(batch)
     }
 
     /// Takes rows in the columns of the source.

@@ -8,7 +8,9 @@ mod export;
 mod file;
 mod options;
 mod picture;
+pub(crate) mod ranges;
 pub(super) mod rejects;
+mod rows;
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -31,8 +33,8 @@ use sightline_plan::{plan_query, run as run_plan};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::copy::{Copy, CopySource, Endpoint};
 use sightline_syntax::{parser, walk};
+use sightline_types::codec::binary_texts;
 use sightline_types::codec::copy::{CopyDecoder, CopyFormat, CopyOptions, Force};
-use sightline_types::codec::{Style, binary_texts};
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
@@ -40,6 +42,7 @@ use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
 
 use self::rejects::Rejects;
+use self::rows::{BATCH_ROWS, build_decoder, put_rows};
 use super::{insert, names};
 use crate::answer::Answer;
 use crate::exec::write::{KeyChanges, TableWriter, Written, abandon};
@@ -47,9 +50,6 @@ use crate::session::locks::TableShare;
 use crate::session::spans::CommitTimer;
 use crate::session::transaction::{Committed, Transaction, serialization_failure};
 use crate::session::{Inbox, PendingWrite, Prepared, Session};
-
-/// Rows that go to the writer together.
-const BATCH_ROWS: usize = 8192;
 
 /// Starts a COPY.
 pub(super) async fn run(session: &mut Session, prepared: &Prepared, copy: &Copy) -> Result<Answer> {
@@ -69,7 +69,7 @@ pub(super) async fn run(session: &mut Session, prepared: &Prepared, copy: &Copy)
                 incoming.rejects = Some(Rejects::new(session, incoming.options.reject_table.as_deref())?);
             }
             match &copy.endpoint {
-                Endpoint::File(path) => Box::pin(file::read(session, &ctx, incoming, path)).await,
+                Endpoint::File(path) => Box::pin(file::read(session, &prepared.statement.text, incoming, path)).await,
                 Endpoint::Client | Endpoint::Program(_) => Ok(Answer::CopyIn(Box::new(incoming.shown("PIPE", 0)))),
             }
         }
@@ -222,9 +222,7 @@ fn incoming(
     for (force, what) in [(&options.force_not_null, "FORCE_NOT_NULL"), (&options.force_null, "FORCE_NULL")] {
         check_forced(force, what, &columns, |column| unknown_in(ctx, name, column))?;
     }
-    let style = Style { now_us: Some(ctx.now_us), ..ctx.settings.style().clone() };
-    let decoder = CopyDecoder::new(columns.clone(), &options, &table.name);
-    let decoder = decoder.with_style(style).with_line_max(ctx.memory.line_max());
+    let decoder = build_decoder(ctx, &columns, &options, &table.name);
     let decoder = if options.skips_wrong { decoder.rejecting() } else { decoder };
     let end = if session.in_block() { End::Block(session.inbox()) } else { End::Own };
     Ok(CopyIn {
@@ -341,9 +339,6 @@ struct Outcome {
     notice: Option<Notice>,
 }
 
-/// Rows that are tried together once one of many was wrong.
-const APART_ROWS: usize = 256;
-
 enum End {
     /// It is a transaction of its own.
     Own,
@@ -390,13 +385,8 @@ impl CopyIn {
 
     /// Writes rows, and keeps those that are refused.
     async fn put(&mut self, batch: RecordBatch) -> Result<()> {
-        self.taken += batch.num_rows() as u64;
-        let written = self.ctx.limits.race(self.writer.write(batch.clone())).await?;
-        match written {
-            Ok(()) => {}
-            Err(e) if self.rejects.is_some() && is_of_rows(&e) => self.put_apart(batch).await?,
-            Err(e) => return Err(located(e, &mut self.writer, &self.decoder, &batch)),
-        }
+        let put = put_rows(&mut self.writer, &mut self.decoder, batch, self.rejects.is_some());
+        self.taken += self.ctx.limits.race(put).await??;
         if let Some(progress) = &self.progress {
             progress.set_rows(self.writer.rows(), self.taken.saturating_sub(self.writer.rows()));
         }
@@ -404,26 +394,6 @@ impl CopyIn {
             Some(rejects) => self.ctx.limits.race(rejects.add(self.decoder.take_rejects())).await?,
             None => Ok(()),
         }
-    }
-
-    /// Writes rows of which some are wrong.
-    async fn put_apart(&mut self, batch: RecordBatch) -> Result<()> {
-        let mut from = 0;
-        while from < batch.num_rows() {
-            let slice = batch.slice(from, APART_ROWS.min(batch.num_rows() - from));
-            match self.ctx.limits.race(self.writer.write(slice.clone())).await? {
-                Ok(()) => from += slice.num_rows(),
-                Err(e) if is_of_rows(&e) => {
-                    let Some((row, wrong)) = self.writer.first_wrong(&slice) else { return Err(e) };
-                    self.ctx.limits.race(self.writer.write(slice.slice(0, row))).await??;
-                    self.decoder.reject(from + row, &wrong);
-                    self.taken -= 1;
-                    from += row + 1;
-                }
-                Err(e) => return Err(e),
-            }
-        }
-        Ok(())
     }
 
     /// CopyDone: commits and answers what was done.
@@ -487,22 +457,6 @@ impl CopyIn {
             ctx.database.engine.room().await.map(|()| Outcome { written, rejected, allowed, notice })
         };
         Box::pin(ctx.limits.race(rest)).await?
-    }
-}
-
-/// Whether an error is about rows, and others may be right.
-fn is_of_rows(e: &Error) -> bool {
-    matches!(&e.code().as_str()[..2], "22" | "23")
-}
-
-/// An error about rows as that of the first wrong one, with its line.
-fn located(e: Error, writer: &mut TableWriter, decoder: &CopyDecoder, batch: &RecordBatch) -> Error {
-    if !is_of_rows(&e) {
-        return e;
-    }
-    match writer.first_wrong(batch) {
-        Some((row, wrong)) => decoder.located(wrong, row),
-        None => e,
     }
 }
 

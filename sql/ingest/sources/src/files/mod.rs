@@ -2,10 +2,12 @@
 //!
 //! The [`reader`] lists the files, and asks its tracker which are due: [`whole`] for files that never change, [`logs`] for
 //! those that grow and are rotated. The tracker's state is the position. [`records`] turns an open file into rows.
+//! Other nodes may each read a [`piece`] of the files that are due.
 
 mod input;
 mod json;
 mod logs;
+mod piece;
 mod reader;
 mod records;
 mod settings;
@@ -25,7 +27,8 @@ use sightline_files::Root;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
-use self::reader::FileReader;
+use self::piece::{PieceTracker, parse_json};
+use self::reader::{FileReader, restore_tracker};
 use self::records::Format;
 use self::settings::{OPTIONS, Settings};
 
@@ -39,6 +42,10 @@ pub(crate) fn create_source_type(ctx: &Arc<QueryContext>) -> Arc<dyn SourceType>
 }
 
 impl FileType {
+    fn count_columns(&self, spec: &SourceSpec) -> usize {
+        spec.columns.len() + self.list_hidden_columns().len()
+    }
+
     fn parse_spec(&self, spec: &SourceSpec) -> Result<(Settings, Format)> {
         authorize_reading(&self.ctx.identity)?;
         let settings = Settings::parse(spec)?;
@@ -73,8 +80,15 @@ impl SourceType for FileType {
     async fn open(&self, context: &Context, spec: &SourceSpec, request: ReadRequest) -> Result<Box<dyn Reader>> {
         let (mut settings, format) = self.parse_spec(spec)?;
         settings.is_preview = request.is_preview;
-        let width = spec.columns.len() + self.list_hidden_columns().len();
-        Ok(Box::new(FileReader::new(&self.ctx, context, settings, format, width, request.start)?))
+        let tracker = restore_tracker(settings.is_tail, request.start)?;
+        Ok(Box::new(FileReader::new(&self.ctx, context, settings, format, self.count_columns(spec), tracker)))
+    }
+
+    async fn open_piece(&self, context: &Context, spec: &SourceSpec, piece: &str) -> Result<Box<dyn Reader>> {
+        let ((settings, format), tracker) = (self.parse_spec(spec)?, PieceTracker::new(parse_json(piece)?));
+        let due = tracker.list_due().collect();
+        let reader = FileReader::new(&self.ctx, context, settings, format, self.count_columns(spec), Box::new(tracker));
+        Ok(Box::new(reader.with_round(due)))
     }
 }
 

@@ -11,9 +11,10 @@ use sightline_connectors::Context;
 use sightline_connectors::chunk::ChunkBuilder;
 use sightline_connectors::failure::{POSITION_LOST, is_row_error};
 use sightline_connectors::options::Options;
-use sightline_connectors::stream::{Batch, Reader, Start};
+use sightline_connectors::stream::{Backlog, Batch, Reader, Start};
 use sightline_context::database::{Database, identity_of};
 use sightline_context::query::QueryContext;
+use sightline_context::s3_files::SCHEME;
 use sightline_files::Root;
 use sightline_files::feed::{Cancellation, FileStatus, is_missing};
 use sightline_types::error::{Error, Result, SqlState};
@@ -22,9 +23,10 @@ use tokio::time::Instant;
 
 use super::authorize_reading;
 use super::logs::Logs;
+use super::piece::{Outcomes, divide_files, parse_json, weigh_file};
 use super::records::{Format, OpenFile};
 use super::settings::Settings;
-use super::tracker::{Cursor, DueFile, Files, Outcome, Tracker};
+use super::tracker::{Cursor, DueFile, Files, Outcome, Tracker, encode_position};
 use super::whole::WholeFiles;
 
 /// The first round waits this long for files to settle, so that a run finds the file that was written just before it.
@@ -54,6 +56,8 @@ struct Worker {
     /// The rest of the round, which starts with the open file.
     due: VecDeque<DueFile>,
     open: Option<OpenFile>,
+    /// Whether a file of this round has ended, so that the next one starts at its beginning.
+    is_between_files: bool,
     unsettled: Vec<Duration>,
     /// None before the first listing.
     next_poll: Option<Instant>,
@@ -69,9 +73,9 @@ impl FileReader {
         settings: Settings,
         format: Format,
         width: usize,
-        start: Start,
-    ) -> Result<FileReader> {
-        let (tracker, cancellation) = (restore_tracker(settings.is_tail, start)?, Cancellation::default());
+        tracker: Box<dyn Tracker>,
+    ) -> FileReader {
+        let cancellation = Cancellation::default();
         let root = Root::for_reader(ctx, cancellation.clone());
         let worker = Worker {
             files: Files { root, settings, cancellation: cancellation.clone() },
@@ -84,15 +88,27 @@ impl FileReader {
             chunk: ChunkBuilder::new(width),
             due: VecDeque::new(),
             open: None,
+            is_between_files: false,
             unsettled: Vec::new(),
             next_poll: None,
             listing_time: Duration::ZERO,
             source_time: None,
         };
-        Ok(FileReader { worker: Some(Box::new(worker)), cancellation })
+        FileReader { worker: Some(Box::new(worker)), cancellation }
     }
 
-    async fn run<T: Send + 'static>(&mut self, work: fn(&mut Worker) -> Result<T>) -> Result<T> {
+    /// Starts with these files, in place of a listing.
+    pub(super) fn with_round(mut self, due: VecDeque<DueFile>) -> FileReader {
+        if let Some(worker) = &mut self.worker {
+            (worker.due, worker.next_poll) = (due, Some(Instant::now()));
+        }
+        self
+    }
+
+    async fn run<T: Send + 'static>(
+        &mut self,
+        work: impl FnOnce(&mut Worker) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         let mut worker = self.worker.take().ok_or_else(report_interrupted)?;
         let thread = tokio::task::spawn_blocking(move || (work(&mut worker), worker));
         let (result, worker) = thread.await.map_err(|cause| report_interrupted().source(cause))?;
@@ -131,6 +147,30 @@ impl Reader for FileReader {
         }
         self.run(Worker::read_batch).await
     }
+
+    fn measure_backlog(&self) -> Option<Backlog> {
+        let worker = self.worker.as_ref().filter(|worker| worker.files.settings.path.starts_with(SCHEME))?;
+        Some(Backlog::Bytes(worker.due.iter().map(weigh_file).sum()))
+    }
+
+    fn divide_backlog(&self, count: usize, size: u64) -> Vec<String> {
+        let Some(worker) = &self.worker else { return Vec::new() };
+        // At the start of a round, only the tracker knows where the first file continues.
+        let Some(start) =
+            worker.open.as_ref().map(OpenFile::get_cursor).or(worker.is_between_files.then(Cursor::default))
+        else {
+            return Vec::new();
+        };
+        divide_files(worker.due.iter(), start, count, size)
+            .iter()
+            .map_while(|piece| encode_position(piece).ok())
+            .collect()
+    }
+
+    async fn pass_pieces(&mut self, positions: &[String]) -> Result<Batch> {
+        let outcomes = positions.iter().map(|position| parse_json(position)).collect::<Result<Vec<Outcomes>>>()?;
+        self.run(move |worker| worker.pass_files(outcomes.concat())).await
+    }
 }
 
 impl Drop for FileReader {
@@ -156,7 +196,7 @@ impl Worker {
                 plan => break plan?,
             }
         };
-        (self.due, self.unsettled) = (plan.due.into(), plan.unsettled);
+        (self.due, self.unsettled, self.is_between_files) = (plan.due.into(), plan.unsettled, false);
         Ok(())
     }
 
@@ -172,6 +212,22 @@ impl Worker {
                 read => read?,
             }
         }
+        self.finish_batch()
+    }
+
+    /// Records the first files of the round as read.
+    fn pass_files(&mut self, outcomes: Outcomes) -> Result<Batch> {
+        (self.open, self.is_between_files) = (None, true);
+        for (cursor, outcome) in outcomes {
+            let file = self.due.pop_front().expect("a piece has only files that are due").status;
+            self.tracker.begin(&self.files, &file)?;
+            self.tracker.advance(&file, cursor, outcome);
+            self.source_time = Some(file.modified_us);
+        }
+        self.finish_batch()
+    }
+
+    fn finish_batch(&mut self) -> Result<Batch> {
         Ok(Batch {
             chunk: self.chunk.finish(),
             position: self.tracker.write_position()?,
@@ -215,6 +271,7 @@ impl Worker {
         self.source_time = Some(file.modified_us);
         if outcome != Outcome::ChunkFull {
             self.due.pop_front();
+            self.is_between_files = true;
         }
         Ok(())
     }
@@ -231,7 +288,7 @@ fn check_size(settings: &Settings, file: &FileStatus, cursor: Cursor) -> Result<
     }
 }
 
-fn restore_tracker(is_tail: bool, start: Start) -> Result<Box<dyn Tracker>> {
+pub(super) fn restore_tracker(is_tail: bool, start: Start) -> Result<Box<dyn Tracker>> {
     let refuse = || {
         Error::new(POSITION_LOST, "the stored position is not valid for this source")
             .hint("After a change of the option tail, use ALTER PIPELINE ... RESTART, which reads all files again.")

@@ -1,4 +1,4 @@
-//! What the two ways of tracking files have in common.
+//! What the ways of tracking files have in common.
 
 use std::time::Duration;
 
@@ -63,7 +63,7 @@ pub(super) struct Cursor {
 }
 
 /// Why reading a file stopped.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Outcome {
     ChunkFull,
     Ended,

@@ -9,8 +9,10 @@ use arrow::compute::{concat, concat_batches, filter, filter_record_batch, take};
 use arrow::datatypes::{Schema, SchemaRef};
 use datafusion::execution::memory_pool::MemoryReservation;
 use sightline_connectors::chunk::Chunk;
+use sightline_connectors::stream;
 use sightline_context::error::from_datafusion;
 use sightline_context::external::build_schema;
+use sightline_context::query::run_blocking;
 use sightline_foreign::convert::convert_chunk;
 use sightline_session::dead_letters::DeadLetter;
 use sightline_storage::catalog::TableDef;
@@ -118,7 +120,7 @@ impl Converter {
 
 /// What one read returns.
 #[derive(Default)]
-pub(super) struct Piece {
+pub(super) struct Fetched {
     pub(super) part: Option<Part>,
     pub(super) rejects: Vec<DeadLetter>,
     /// Where reading resumes after it, if it can.
@@ -128,11 +130,19 @@ pub(super) struct Piece {
     pub(super) source_time: Option<i64>,
 }
 
-/// Consecutive pieces.
+impl Fetched {
+    pub(super) fn of_batch(read: stream::Batch, converter: &Converter) -> Result<Fetched> {
+        let stream::Batch { chunk, position, is_at_end, lag, source_time, rotated_secrets: _ } = read;
+        let (part, rejects) = run_blocking(chunk.count_rows() > 0, || converter.convert(chunk))?;
+        Ok(Fetched { part: Some(part), rejects, position: Some(position), is_at_end, lag, source_time })
+    }
+}
+
+/// Consecutive reads.
 pub(super) struct Batch {
     parts: Vec<Part>,
-    /// The rejects of all pieces, and the progress after the last.
-    pub(super) summary: Piece,
+    /// The rejects of all reads, and the progress after the last.
+    pub(super) summary: Fetched,
     /// Rows and rejects.
     pub(super) entries: usize,
     pub(super) bytes: usize,
@@ -141,25 +151,25 @@ pub(super) struct Batch {
 
 impl Batch {
     pub(super) fn new(memory: MemoryReservation) -> Batch {
-        Batch { parts: Vec::new(), summary: Piece::default(), entries: 0, bytes: 0, memory }
+        Batch { parts: Vec::new(), summary: Fetched::default(), entries: 0, bytes: 0, memory }
     }
 
-    /// Leaves the batch unchanged if there is no memory for the piece.
-    pub(super) fn add(&mut self, piece: Piece) -> Result<()> {
-        let part = piece.part.filter(|part| part.count_rows() > 0);
+    /// Leaves the batch unchanged if there is no memory for the rows.
+    pub(super) fn add(&mut self, fetched: Fetched) -> Result<()> {
+        let part = fetched.part.filter(|part| part.count_rows() > 0);
         let arrays = part.iter().flat_map(|part| part.rows.columns().iter().chain(&part.notes));
-        let rejected = piece.rejects.iter().map(|letter| letter.raw.len() + letter.position.len() + LETTER_BYTES);
+        let rejected = fetched.rejects.iter().map(|letter| letter.raw.len() + letter.position.len() + LETTER_BYTES);
         let bytes = arrays.map(|array| array.get_array_memory_size()).chain(rejected).sum::<usize>();
         // Joining the parts copies them.
         self.memory.try_grow(2 * bytes).map_err(from_datafusion)?;
         self.bytes += bytes;
-        self.entries += part.as_ref().map_or(0, Part::count_rows) + piece.rejects.len();
+        self.entries += part.as_ref().map_or(0, Part::count_rows) + fetched.rejects.len();
         self.parts.extend(part);
         let summary = &mut self.summary;
-        summary.rejects.extend(piece.rejects);
-        summary.position = piece.position.or(summary.position.take());
-        summary.source_time = piece.source_time.or(summary.source_time);
-        (summary.is_at_end, summary.lag) = (piece.is_at_end, piece.lag);
+        summary.rejects.extend(fetched.rejects);
+        summary.position = fetched.position.or(summary.position.take());
+        summary.source_time = fetched.source_time.or(summary.source_time);
+        (summary.is_at_end, summary.lag) = (fetched.is_at_end, fetched.lag);
         Ok(())
     }
 

@@ -47,6 +47,8 @@ pub(super) struct Pipeline {
     pub(super) query: Query,
     /// The columns of the query. Text that its target cannot be assigned has no type, so it is parsed.
     pub(super) columns: Vec<Column>,
+    /// The same as planned.
+    pub(super) planned_columns: Arc<[Column]>,
     /// Whether the order of the query's rows says which of two is later.
     pub(super) is_ordered: bool,
     pub(super) is_row_by_row: bool,
@@ -112,6 +114,7 @@ impl Pipeline {
         let mut pipeline = Pipeline {
             dead_letters: data.find_dead_letter_table().map(|table| TableId(table.oid)),
             columns: columns.collect::<Result<_>>()?,
+            planned_columns: planned.columns.clone(),
             is_ordered,
             is_row_by_row: is_ordered && is_row_by_row(&planned.plan, input.id),
             targets: names.iter().filter_map(|name| target.columns.iter().position(|c| c.name == *name)).collect(),

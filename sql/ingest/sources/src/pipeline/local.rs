@@ -22,7 +22,7 @@ use sightline_syntax::parser;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::{Index, TableId};
 
-use super::batch::{Part, Piece};
+use super::batch::{Fetched, Part};
 use super::query::find_input_of;
 use super::reader::{report_changed_input, take_context};
 use super::write::force_serial;
@@ -94,7 +94,7 @@ impl LocalReader {
         Ok(LocalReader { table: table.clone(), position, seen: Index(0), start_at, delay, can_repeat, rows: None })
     }
 
-    pub(super) async fn read(&mut self, session: &mut Session, wait: Duration) -> Result<Piece> {
+    pub(super) async fn read(&mut self, session: &mut Session, wait: Duration) -> Result<Fetched> {
         if self.rows.is_none() {
             if let Some(delay) = self.delay {
                 let waited = tokio::time::timeout(wait, self.await_change(session)).await;
@@ -109,10 +109,10 @@ impl LocalReader {
             && let Some(batch) = rows.try_next().await?
         {
             let fitted = TransientRelation::new(TableDef::clone(&self.table), vec![batch], None)?;
-            return Ok(Piece { part: fitted.batches().first().cloned().map(Part::of_rows), ..Piece::default() });
+            return Ok(Fetched { part: fitted.batches().first().cloned().map(Part::of_rows), ..Fetched::default() });
         }
         self.rows = None;
-        Ok(Piece { position: Some(self.position.format()), is_at_end: true, lag: Some(0), ..Piece::default() })
+        Ok(Fetched { position: Some(self.position.format()), is_at_end: true, lag: Some(0), ..Fetched::default() })
     }
 
     /// Returns false if the tenant or the table is gone, which the next pass reports.

@@ -2,7 +2,9 @@
 //!
 //! A [`reader`] returns the new rows of the pipeline's input, [`run`] gathers them into batches, and [`write`](mod@write) runs
 //! the query over a batch and adds the result and the dead letters to a transaction, which commits with the position.
+//! In a cluster, all nodes may load a [`backlog`].
 
+mod backlog;
 pub(crate) mod batch;
 mod cursor;
 mod definition;
@@ -19,7 +21,10 @@ mod write;
 use sightline_context::registry::Registry;
 use sightline_lifecycle::kind::register_kind;
 
+pub(crate) use self::reader::report_changed_input;
+
 pub(crate) fn register(registry: &mut Registry) {
     register_kind(registry, &kind::PipelineHandler);
     registry.add(system::RELATION);
+    registry.add(backlog::READER);
 }

@@ -169,6 +169,16 @@ pub(super) fn is_row_by_row(plan: &LogicalPlan, input: TableId) -> bool {
     }
 }
 
+/// Whether a pipeline's query scans more than its input.
+pub(super) fn reads_other_rows(plan: &LogicalPlan) -> bool {
+    let mut scans = 0;
+    let walked = plan.apply_nested(|node| {
+        scans += usize::from(matches!(node, LogicalPlan::TableScan(_)));
+        Ok(TreeNodeRecursion::Continue)
+    });
+    scans > 1 || walked.is_err()
+}
+
 /// Unlike [`reads_table`], it also looks into subqueries and shared WITH queries.
 fn mentions(plan: &LogicalPlan, table: TableId) -> bool {
     let mut is_found = false;

@@ -7,6 +7,7 @@ use datafusion::execution::memory_pool::{MemoryConsumer, MemoryPool};
 use futures::TryStreamExt;
 use sightline_connectors::database::Chunks;
 use sightline_connectors::stream::{ReadRequest, Start};
+use sightline_context::database::Database;
 use sightline_context::query::{QueryContext, run_blocking};
 use sightline_foreign::convert::build_style;
 use sightline_foreign::scan::read_table;
@@ -17,14 +18,14 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 use tokio::time::Instant;
 
-use super::batch::{Batch, Converter, Piece};
+use super::batch::{Batch, Converter, Fetched};
 use super::definition::Pipeline;
 use super::local::LocalReader;
 use super::state::State;
 use crate::source::connection::Connection;
 
 /// How long a read waits while nothing is gathered.
-const IDLE_WAIT: Duration = Duration::from_secs(1);
+pub(super) const IDLE_WAIT: Duration = Duration::from_secs(1);
 /// How long a batch grows at least while the source has a backlog.
 const BACKLOG_WAIT: Duration = Duration::from_secs(1);
 const BATCH_BYTES_MAX: u64 = 64 << 20;
@@ -92,12 +93,12 @@ impl Reader {
     /// Reads until a batch is full or due, or the pass ends. Returns what precedes an error too, after which the reader is dropped.
     pub(super) async fn gather(&mut self) -> (Batch, Option<Error>) {
         let mut batch = Batch::new(MemoryConsumer::new("pipeline batch").register(&self.pool));
-        let bytes_max = BATCH_BYTES_MAX.min(self.session.database.engine.memory().limit() / MEMORY_SHARE);
+        let bytes_max = find_batch_bytes_max(&self.session.database);
         let (is_source, is_endless) = (matches!(self.input, Input::Source(..)), self.catalog.is_some());
         let (mut started, mut wait) = (None, IDLE_WAIT);
         loop {
-            let piece = Box::pin(self.read(wait)).await;
-            if let Err(error) = piece.and_then(|piece| batch.add(piece)) {
+            let fetched = Box::pin(self.read(wait)).await;
+            if let Err(error) = fetched.and_then(|fetched| batch.add(fetched)) {
                 return (batch, Some(error));
             }
             let (is_at_end, is_full) = (batch.summary.is_at_end, batch.entries >= self.batch_size);
@@ -114,6 +115,11 @@ impl Reader {
         }
     }
 
+    /// None unless the input is a source.
+    pub(super) fn get_connection(&mut self) -> Option<&mut Connection> {
+        if let Input::Source(connection, _) = &mut self.input { Some(connection) } else { None }
+    }
+
     /// Reports a committed position to the source.
     pub(super) async fn acknowledge(&mut self, position: &str) {
         if let Input::Source(connection, _) = &mut self.input {
@@ -121,7 +127,7 @@ impl Reader {
         }
     }
 
-    async fn read(&mut self, wait: Duration) -> Result<Piece> {
+    async fn read(&mut self, wait: Duration) -> Result<Fetched> {
         if self.session.end_token().is_cancelled() {
             return Err(self.session.end_error());
         }
@@ -137,28 +143,22 @@ impl Reader {
                         }
                     }
                 }
-                let read = connection.read(wait).await?;
-                let (part, rejects) = run_blocking(read.chunk.count_rows() > 0, || converter.convert(read.chunk))?;
-                let (position, is_at_end) = (Some(read.position), read.is_at_end);
-                Ok(Piece {
-                    part: Some(part),
-                    rejects,
-                    position,
-                    is_at_end,
-                    lag: read.lag,
-                    source_time: read.source_time,
-                })
+                Fetched::of_batch(connection.read(wait).await?, converter)
             }
             Input::Foreign(chunks, converter) => match chunks.try_next().await? {
                 Some(chunk) => {
                     let (part, rejects) = run_blocking(true, || converter.convert(chunk))?;
-                    Ok(Piece { part: Some(part), rejects, ..Piece::default() })
+                    Ok(Fetched { part: Some(part), rejects, ..Fetched::default() })
                 }
-                None => Ok(Piece { is_at_end: true, ..Piece::default() }),
+                None => Ok(Fetched { is_at_end: true, ..Fetched::default() }),
             },
             Input::Local(reader) => reader.read(&mut self.session, wait).await,
         }
     }
+}
+
+pub(super) fn find_batch_bytes_max(database: &Database) -> u64 {
+    BATCH_BYTES_MAX.min(database.engine.memory().limit() / MEMORY_SHARE)
 }
 
 /// Returns a context of the present state, and leaves the session without a snapshot.
@@ -169,6 +169,6 @@ pub(super) async fn take_context(session: &mut Session) -> Result<Arc<QueryConte
 }
 
 /// The runtime starts the pipeline again at once, from its stored position.
-pub(super) fn report_changed_input() -> Error {
+pub(crate) fn report_changed_input() -> Error {
     Error::new(SqlState::SERIALIZATION_FAILURE, "the input of the pipeline was altered while it was read")
 }

@@ -1,18 +1,23 @@
 //! The loop of a run or follower: gathers a batch, writes it, and commits it with the position.
 
+use sightline_connectors::stream;
 use sightline_context::meter::Weight;
 use sightline_context::query::run_blocking;
 use sightline_lifecycle::runner::{Progress, Task};
 use sightline_session::dead_letters::{self, DeadLetter, Sender};
 use sightline_session::session::Session;
+use sightline_session::statement::insert::given::insert_pieces;
+use sightline_storage::table::partition::is_too_scattered;
 use sightline_types::error::{Error, Result, SqlState};
 
-use super::batch::{Batch, Part};
-use super::definition::Pipeline;
+use super::backlog::{Division, Loaded, Round, Sharing, has_erasures};
+use super::batch::{Batch, Fetched, Part};
+use super::definition::{Pipeline, get_insert};
 use super::reader::{Reader, report_changed_input};
 use super::sql::run_statement;
 use super::state::State;
-use super::write::write_rows;
+use super::write::{drop_erased_letters, is_caused_by_row, write_rows};
+use crate::source::connection::Connection;
 use crate::source::qualify_table;
 
 /// From this size a batch makes other writers of a keyed table wait, since it would lose every race against them.
@@ -27,6 +32,7 @@ struct Loader<'a> {
     state: State,
     /// The transaction of the next commit.
     session: Option<Session>,
+    sharing: Sharing,
 }
 
 pub(super) async fn run(task: &mut Task) -> Result<()> {
@@ -34,9 +40,13 @@ pub(super) async fn run(task: &mut Task) -> Result<()> {
     let started_at = task.database.engine.clock().now_us();
     let (mut reader, pipeline) = Box::pin(Reader::open(task, &state)).await?;
     state.pass_started_at = pipeline.cursor.as_ref().map(|_| state.pass_started_at.unwrap_or(started_at));
-    let mut loader = Loader { task, pipeline, progress, state, session: None };
+    let mut loader = Loader { task, pipeline, progress, state, session: None, sharing: Sharing::default() };
     loop {
-        let (batch, mut failure) = Box::pin(reader.gather()).await;
+        let (batch, mut failure) = match Box::pin(loader.share_backlog(&mut reader)).await? {
+            Some(batch) => (batch, None),
+            None => Box::pin(reader.gather()).await,
+        };
+        loader.sharing.note_batch(&batch);
         let is_atomic = loader.pipeline.is_atomic();
         if let Some(error) = failure.take_if(|_| is_atomic || batch.entries == 0) {
             return Err(error);
@@ -95,30 +105,106 @@ impl Loader<'_> {
         }
     }
 
-    async fn write(&mut self, part: Option<Part>, rejects: Vec<DeadLetter>) -> Result<()> {
-        let (mut session, is_first) = match self.session.take() {
+    /// Adds pieces of the backlog to the transaction, and returns a batch that has only the position after them. None if the home
+    /// is to gather the next batch itself.
+    async fn share_backlog(&mut self, reader: &mut Reader) -> Result<Option<Batch>> {
+        let Pipeline { conflict, cursor, is_restricted, .. } = &self.pipeline;
+        let may_share =
+            self.task.database.engine.has_leases() && conflict.is_none() && cursor.is_none() && !is_restricted;
+        let (true, Some(connection)) = (may_share && self.sharing.is_due(), reader.get_connection()) else {
+            return Ok(None);
+        };
+        let (mut session, is_first) = self.take_session().await?;
+        let shared = Box::pin(self.write_pieces(&mut session, is_first, connection)).await?;
+        self.session = (shared.is_some() || !is_first).then_some(session);
+        Ok(shared)
+    }
+
+    async fn write_pieces(
+        &mut self,
+        session: &mut Session,
+        is_first: bool,
+        connection: &mut Connection,
+    ) -> Result<Option<Batch>> {
+        let (pipeline, ctx) = (self.resolve_again(session)?, session.write_context()?);
+        let (oid, message_bytes, source) = (self.task.object.def.id.0, self.sharing.message_bytes, &mut *connection);
+        let division = run_blocking(true, || Division::plan(&ctx, (oid, &pipeline), source, message_bytes))?;
+        let Some(division) = division else { return Ok(None) };
+        session.admit_work(Weight::Query).await?;
+        let Loaded { load, positions, letters, source_time, has_failed, memory } =
+            ctx.limits.race(division.load()).await??;
+        if is_first {
+            Box::pin(self.begin(session, load.count_rows() as usize)).await?;
+        }
+        // An erasure may have begun meanwhile.
+        if positions.is_empty() || has_erasures(&ctx, &pipeline)? {
+            self.sharing.note_round(Round::Cut(0));
+            return Ok(None);
+        }
+        drop(ctx);
+        let rows = match insert_pieces(session, get_insert(&pipeline.insert)?, load).await {
+            // Smaller batches find the row that repeats a key, and have fewer partitions.
+            Err(error) if is_caused_by_row(&error) || is_too_scattered(&error) => {
+                self.sharing.note_round(Round::Cut(0));
+                return Ok(None);
+            }
+            rows => rows?,
+        };
+        self.sharing.note_round(if has_failed { Round::Cut(positions.len()) } else { Round::Whole });
+        let letters = drop_erased_letters(session, letters).await?;
+        self.record_written(session, &pipeline, rows, &letters).await?;
+        let stream::Batch { position, is_at_end, lag, .. } = connection.pass_pieces(&positions).await?;
+        let mut batch = Batch::new(memory);
+        batch.add(Fetched { position: Some(position), is_at_end, lag, source_time, ..Fetched::default() })?;
+        Ok(Some(batch))
+    }
+
+    /// Starts a statement in the transaction of the next commit, and tells whether it is the first.
+    async fn take_session(&mut self) -> Result<(Session, bool)> {
+        let (session, is_first) = match self.session.take() {
             Some(session) => (session, false),
             None => (self.task.open_session().await?, true),
         };
         session.begin_statement(&self.pipeline.insert);
+        Ok((session, is_first))
+    }
+
+    fn resolve_again(&self, session: &mut Session) -> Result<Pipeline> {
+        let ctx = session.write_context()?;
+        let pipeline = run_blocking(true, || Pipeline::resolve(&ctx, &self.task.object))?;
+        if pipeline.input.id != self.pipeline.input.id || pipeline.input.columns != self.pipeline.input.columns {
+            return Err(report_changed_input());
+        }
+        Ok(pipeline)
+    }
+
+    async fn write(&mut self, part: Option<Part>, rejects: Vec<DeadLetter>) -> Result<()> {
+        let (mut session, is_first) = self.take_session().await?;
         session.admit_work(Weight::Query).await?;
         if is_first {
             Box::pin(self.begin(&mut session, part.as_ref().map_or(0, Part::count_rows))).await?;
         }
-        let ctx = session.write_context()?;
-        let pipeline = run_blocking(true, || Pipeline::resolve(&ctx, &self.task.object))?;
-        drop(ctx);
-        if pipeline.input.id != self.pipeline.input.id || pipeline.input.columns != self.pipeline.input.columns {
-            return Err(report_changed_input());
-        }
+        let pipeline = self.resolve_again(&mut session)?;
         let (rows, letters) = Box::pin(write_rows(&mut session, &pipeline, part, rejects)).await?;
+        self.record_written(&mut session, &pipeline, rows, &letters).await?;
+        self.session = Some(session);
+        Ok(())
+    }
+
+    /// Counts the rows, and stores the letters.
+    async fn record_written(
+        &mut self,
+        session: &mut Session,
+        pipeline: &Pipeline,
+        rows: u64,
+        letters: &[DeadLetter],
+    ) -> Result<()> {
         self.progress.rows += rows;
         if let Some(table) = pipeline.dead_letters {
             let def = &self.task.object.def;
             let sender = Sender { protocol: def.kind.noun(), name: &def.name, oid: def.id.0 };
-            self.progress.dead_letters += dead_letters::store(&mut session, table, &sender, &letters).await?;
+            self.progress.dead_letters += dead_letters::store(session, table, &sender, letters).await?;
         }
-        self.session = Some(session);
         Ok(())
     }
 

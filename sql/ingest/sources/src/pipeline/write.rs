@@ -20,6 +20,7 @@ use sightline_lifecycle::erasure::loads::{ErasedRows, LoadedColumn, hide_error, 
 use sightline_plan::{plan_query, run};
 use sightline_session::dead_letters::DeadLetter;
 use sightline_session::exec::write::TableWriter;
+use sightline_session::exec::write::pieces::PieceWriter;
 use sightline_session::session::Session;
 use sightline_session::statement::insert::given::{delete_rows, insert_rows};
 use sightline_session::statement::table::typed;
@@ -50,7 +51,39 @@ pub(super) async fn write_rows(
     part: Option<Part>,
     rejects: Vec<DeadLetter>,
 ) -> Result<(u64, Vec<DeadLetter>)> {
-    let mut writer = Writer { session, pipeline, rows: 0, letters: Vec::new(), has_erased_rows: false };
+    let (rows, letters) = write_to(Sink::Session(session), pipeline, part, rejects).await?;
+    Ok((rows, drop_erased_letters(session, letters).await?))
+}
+
+/// Where the rows go.
+pub(super) enum Sink<'a> {
+    Session(&'a mut Session),
+    /// For a pipeline that only appends, and to a table that no erasure reaches.
+    Piece(&'a mut PieceWriter),
+}
+
+impl Sink<'_> {
+    fn get_context(&mut self) -> Result<Arc<QueryContext>> {
+        match self {
+            Sink::Session(session) => session.context(),
+            Sink::Piece(writer) => Ok(writer.ctx.clone()),
+        }
+    }
+
+    /// Without the rows of the transaction.
+    fn get_write_context(&mut self) -> Result<Arc<QueryContext>> {
+        if let Sink::Session(session) = self { session.write_context() } else { self.get_context() }
+    }
+}
+
+/// As [`write_rows`], but the letters may be those of erased people.
+pub(super) async fn write_to(
+    sink: Sink<'_>,
+    pipeline: &Pipeline,
+    part: Option<Part>,
+    rejects: Vec<DeadLetter>,
+) -> Result<(u64, Vec<DeadLetter>)> {
+    let mut writer = Writer { sink, pipeline, rows: 0, letters: Vec::new(), has_erased_rows: false };
     for mut letter in rejects {
         if pipeline.is_restricted {
             letter.error = Error::new(letter.error.code(), "the input could not be decoded");
@@ -67,10 +100,10 @@ pub(super) async fn write_rows(
         Some(part) => writer.write_halving(part, None).await?,
         None => {}
     }
-    Ok((writer.rows, drop_erased_letters(writer.session, writer.letters).await?))
+    Ok((writer.rows, writer.letters))
 }
 
-async fn drop_erased_letters(session: &mut Session, letters: Vec<DeadLetter>) -> Result<Vec<DeadLetter>> {
+pub(super) async fn drop_erased_letters(session: &mut Session, letters: Vec<DeadLetter>) -> Result<Vec<DeadLetter>> {
     let inputs = Vec::from_iter(letters.iter().map(|letter| letter.raw.as_slice()));
     let erased = mark_erased_letters(session, &inputs).await?;
     Ok(letters.into_iter().zip(erased).filter_map(|(letter, is_erased)| (!is_erased).then_some(letter)).collect())
@@ -88,8 +121,8 @@ pub(super) fn force_serial(ctx: &QueryContext) -> QueryContext {
     QueryContext { settings: Arc::new(settings), ..ctx.with_snapshot(ctx.snapshot.clone(), None) }
 }
 
-struct Writer<'a> {
-    session: &'a mut Session,
+struct Writer<'a, 's> {
+    sink: Sink<'s>,
     pipeline: &'a Pipeline,
     rows: u64,
     letters: Vec<DeadLetter>,
@@ -104,7 +137,7 @@ struct Orphan {
     is_erased: bool,
 }
 
-impl Writer<'_> {
+impl Writer<'_, '_> {
     async fn write_halving(&mut self, part: Part, tombstones: Option<&Tombstones>) -> Result<()> {
         let mut pending = vec![(part, tombstones.is_none() && self.pipeline.is_row_by_row)];
         let (holds_orphans, mut orphans) = (tombstones.is_none() && self.may_reorder_references(), Vec::new());
@@ -134,7 +167,10 @@ impl Writer<'_> {
                     }
                 }
             }
-            tokio::task::yield_now().await;
+            match &mut self.sink {
+                Sink::Session(_) => tokio::task::yield_now().await,
+                Sink::Piece(writer) => writer.note_progress().await,
+            }
         }
         Box::pin(self.retry_orphans(orphans)).await
     }
@@ -183,7 +219,7 @@ impl Writer<'_> {
             wanted.extend(rows.clone().map(|row| erased.as_ref().is_none_or(|erased| !erased.skipped[row])));
             is_erased.extend(rows.map(|row| erased.as_ref().is_some_and(|erased| erased.has_row(row))));
         }
-        let ctx = self.session.write_context()?;
+        let ctx = self.sink.get_write_context()?;
         for (row, error) in run_blocking(true, || find_misfits(&ctx, pipeline, batches))? {
             if !std::mem::take(&mut wanted[row]) {
                 continue;
@@ -197,6 +233,7 @@ impl Writer<'_> {
     async fn clear_erased(&mut self, batch: &mut RecordBatch) -> Result<Option<ErasedRows>> {
         let Pipeline { target, targets, columns, .. } = self.pipeline;
         *batch = typed(batch.clone(), columns)?;
+        let Sink::Session(session) = &mut self.sink else { return Ok(None) };
         let types = Vec::from_iter(batch.schema_ref().fields().iter().map(|field| SqlType::of_field(field)));
         let loaded = targets.iter().zip(batch.columns()).zip(&types);
         let loaded = loaded.map(|((at, values), ty)| LoadedColumn {
@@ -205,7 +242,7 @@ impl Writer<'_> {
             ty,
         });
         let loaded = Vec::from_iter(loaded);
-        let Some(erased) = (links::get().erased_rows)(self.session, target, &loaded).await? else { return Ok(None) };
+        let Some(erased) = (links::get().erased_rows)(session, target, &loaded).await? else { return Ok(None) };
         let cleared = batch.columns().iter().enumerate().map(|(at, values)| erased.clear_column(at, values));
         *batch = RecordBatch::try_new(batch.schema(), cleared.collect::<Result<_>>()?)?;
         self.has_erased_rows = true;
@@ -259,13 +296,20 @@ impl Writer<'_> {
                 batches = vec![filter_record_batch(&all, &last)?];
             }
         }
-        let insert = get_insert(&pipeline.insert)?;
-        insert_rows(self.session, insert, &pipeline.columns, &batches).await
+        match &mut self.sink {
+            Sink::Session(session) => {
+                insert_rows(session, get_insert(&pipeline.insert)?, &pipeline.columns, &batches).await
+            }
+            Sink::Piece(writer) => {
+                let rows = batches.iter().map(|batch| batch.num_rows() as u64).sum();
+                writer.rows.write_typed(batches).await.map(|()| rows)
+            }
+        }
     }
 
     /// Whether an expectation of the target can turn rows into dead letters.
     fn may_divert_rows(&mut self) -> Result<bool> {
-        let ctx = self.session.context()?;
+        let ctx = self.sink.get_context()?;
         let catalog = &ctx.snapshot.catalog;
         let root = catalog.find_root(self.pipeline.target.id);
         for def in catalog.objects.values().filter(|def| def.kind == ObjectKind::Expectation && def.paused.is_none()) {
@@ -293,7 +337,8 @@ impl Writer<'_> {
         let Body::Change(delete) = &tombstones.delete.body else {
             return Err(Error::internal("the statement for tombstones is not a DELETE"));
         };
-        delete_rows(self.session, delete, &keys).await
+        let Sink::Session(session) = &mut self.sink else { return Err(report_changed_input()) };
+        delete_rows(session, delete, &keys).await
     }
 
     /// Runs a query while the input has only these rows.
@@ -303,7 +348,7 @@ impl Writer<'_> {
         rows: &RecordBatch,
         is_serial: bool,
     ) -> Result<(Vec<RecordBatch>, MemoryReservation)> {
-        let mut ctx = self.session.context()?;
+        let mut ctx = self.sink.get_context()?;
         if is_serial {
             ctx = Arc::new(force_serial(&ctx));
         }
@@ -324,7 +369,11 @@ impl Writer<'_> {
     }
 }
 
-fn substitute_input(ctx: &QueryContext, input: &Arc<TableDef>, rows: &RecordBatch) -> Result<Arc<QueryContext>> {
+pub(super) fn substitute_input(
+    ctx: &QueryContext,
+    input: &Arc<TableDef>,
+    rows: &RecordBatch,
+) -> Result<Arc<QueryContext>> {
     if input.kind.is_external() {
         return Ok(ctx
             .with_given(Arc::new(TransientRelation::new(TableDef::clone(input), vec![rows.clone()], None)?))

@@ -40,10 +40,25 @@ pub(crate) struct Connection {
     pub(crate) style: Style,
 }
 
+/// What a connection reads.
+enum Scope<'a> {
+    Whole(ReadRequest),
+    Piece(&'a str),
+}
+
 impl Connection {
     pub(crate) async fn open(ctx: &QueryContext, table: &Arc<TableDef>, request: ReadRequest) -> Result<Connection> {
         // Only the home can store a replaced secret.
         ctx.limits.require_home("reading a source")?;
+        Connection::connect(ctx, table, Scope::Whole(request)).await
+    }
+
+    /// Opens a piece of another connection's backlog, on any node.
+    pub(crate) async fn open_piece(ctx: &QueryContext, table: &Arc<TableDef>, piece: &str) -> Result<Connection> {
+        Connection::connect(ctx, table, Scope::Piece(piece)).await
+    }
+
+    async fn connect(ctx: &QueryContext, table: &Arc<TableDef>, scope: Scope<'_>) -> Result<Connection> {
         let source = Source::load(&ctx.snapshot.catalog, table)?;
         let spec = source.build_spec(table, |settings| resolve_settings(ctx, settings))?;
         // A reader may live for months, and must not pin the parts of tables.
@@ -52,7 +67,11 @@ impl Connection {
         let identity = ctx.identity_of(table.owner)?;
         let owner = Arc::new(QueryContext { identity, ..ctx.with_snapshot(Arc::new(snapshot), None) });
         let (source_type, context) = (source.find_type(&owner)?, sightline_foreign::build_context(&owner));
-        let reader = source_type.open(&context, &spec, request).await.map_err(|error| redact(&spec, error))?;
+        let opening = match scope {
+            Scope::Whole(request) => source_type.open(&context, &spec, request),
+            Scope::Piece(piece) => source_type.open_piece(&context, &spec, piece),
+        };
+        let reader = opening.await.map_err(|error| redact(&spec, error))?;
         let columns = spec.columns.iter().cloned().chain(source_type.list_hidden_columns());
         let columns = columns.map(|column| (column.name, column.ty)).collect();
         let (database, tenant) = (ctx.database.clone(), ctx.identity.tenant);
@@ -85,6 +104,14 @@ impl Connection {
             storing.await.map_err(|cause| Error::internal("storing a replaced secret failed").source(cause))??;
         }
         Ok(batch)
+    }
+
+    pub(crate) fn get_reader(&self) -> &dyn Reader {
+        self.reader.as_ref()
+    }
+
+    pub(crate) async fn pass_pieces(&mut self, positions: &[String]) -> Result<Batch> {
+        self.reader.pass_pieces(positions).await.map_err(|error| redact(&self.spec, error))
     }
 
     pub(crate) async fn acknowledge(&mut self, position: &str) {

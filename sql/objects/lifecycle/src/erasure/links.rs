@@ -6,8 +6,9 @@ use futures::future::BoxFuture;
 use sightline_context::query::QueryContext;
 use sightline_session::session::Session;
 use sightline_storage::catalog::TableDef;
+use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
-use sightline_types::ids::ColumnId;
+use sightline_types::ids::{ColumnId, TableId};
 
 use super::loads::{ErasedRows, LoadedColumn};
 
@@ -18,6 +19,8 @@ pub struct Links {
     pub erased_rows: FindErasedRows,
     pub erased_letters: FindErasedLetters,
     pub erased_keys: FindErasedKeys,
+    /// Whether `erased_rows` can find any for the table that stores the rows.
+    pub has_erasures: fn(&TenantSnapshot, TableId) -> Result<bool>,
 }
 
 /// Finds what ERASE would do to rows on their way into a table; none if nothing. What it has to remember about them is added to

@@ -168,6 +168,17 @@ impl Shape {
         }))
     }
 
+    /// The first row of a batch that [`apply`](Shape::apply) refuses, and why.
+    pub(super) fn find_first_wrong(&mut self, batch: &RecordBatch) -> Option<(usize, Error)> {
+        let (mut from, mut to) = (0, batch.num_rows());
+        while to - from > 1 {
+            let middle = from + (to - from) / 2;
+            if self.apply(batch.slice(from, middle - from)).is_err() { to = middle } else { from = middle }
+        }
+        let wrong = self.apply(batch.slice(from, to - from)).err()?;
+        Some((from, wrong))
+    }
+
     /// `constants` are by position, and replace defaults.
     fn build(
         ctx: &Arc<QueryContext>,

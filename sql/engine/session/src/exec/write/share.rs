@@ -12,7 +12,7 @@ use sightline_macros::boxed;
 use sightline_plan::destination::RowMapping;
 use sightline_plan::execute::conform;
 use sightline_storage::table::{BulkWriter, Grant, PartMeta};
-use sightline_types::error::Result;
+use sightline_types::error::{Error, Result};
 
 use super::{Shape, consumer, reserve_buffers, route};
 use crate::statement::table::typed;
@@ -25,6 +25,8 @@ pub struct ShareWriter {
     root_schema: Option<SchemaRef>,
     bulk: BulkWriter,
     bytes: u64,
+    /// Of `bulk`, which may then have some rows of the write that failed.
+    failure: Option<Error>,
     _buffers: MemoryReservation,
 }
 
@@ -41,6 +43,7 @@ impl ShareWriter {
             bulk: engine.open_leased_writer(grant, ctx.identity.tenant, root)?.with_buffer_bytes(buffer_bytes),
             mapping,
             bytes: 0,
+            failure: None,
             _buffers: buffers,
         })
     }
@@ -51,12 +54,34 @@ impl ShareWriter {
     /// As for [`TableWriter::write`](super::TableWriter::write).
     #[boxed]
     pub async fn write(&mut self, batch: &RecordBatch) -> Result<()> {
-        let mut rows = self.shape.apply(typed(conform(batch, &self.mapping.columns)?, &self.mapping.sources)?)?;
-        if let Some(schema) = &self.root_schema {
-            rows = route::reorder_columns(&rows, schema.clone())?;
+        self.write_typed(vec![typed(conform(batch, &self.mapping.columns)?, &self.mapping.sources)?]).await
+    }
+
+    /// Takes rows that have the types of the source's columns. If one of them does not fit, it takes none, and can go on.
+    ///
+    /// # Errors
+    /// As for [`write`](ShareWriter::write).
+    #[boxed]
+    pub async fn write_typed(&mut self, batches: Vec<RecordBatch>) -> Result<()> {
+        let batches = batches.into_iter().filter(|batch| batch.num_rows() > 0);
+        let shaped = batches.map(|batch| self.shape.apply(batch)).collect::<Result<Vec<_>>>()?;
+        for mut rows in shaped {
+            if let Some(schema) = &self.root_schema {
+                rows = route::reorder_columns(&rows, schema.clone())?;
+            }
+            self.bytes += estimate_batch_bytes(&rows);
+            self.bulk.write(rows).await.inspect_err(|error| self.failure = Some(error.again()))?;
         }
-        self.bytes += estimate_batch_bytes(&rows);
-        self.bulk.write(rows).await
+        Ok(())
+    }
+
+    /// As [`TableWriter::first_wrong`](super::TableWriter::first_wrong).
+    pub fn first_wrong(&mut self, batch: &RecordBatch) -> Option<(usize, Error)> {
+        self.shape.find_first_wrong(batch)
+    }
+
+    pub fn get_mapping(&self) -> &RowMapping {
+        &self.mapping
     }
 
     pub fn count_rows(&self) -> u64 {
@@ -79,7 +104,8 @@ impl ShareWriter {
     /// 54000 for too many partitions; those of the bucket.
     #[boxed]
     pub async fn finish(self) -> Result<Vec<PartMeta>> {
-        let ShareWriter { bulk, _buffers, .. } = self;
+        let ShareWriter { bulk, failure, _buffers, .. } = self;
+        failure.map_or(Ok(()), Err)?;
         bulk.finish().await
     }
 }

@@ -8,11 +8,13 @@ use futures::TryStreamExt;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::progress::Progress;
 use sightline_context::query::QueryContext;
+use sightline_context::s3_files::SCHEME;
 use sightline_files::{Chunks, Root, Sink};
 use sightline_syntax::parser::copy::{Copy, CopySource, Endpoint};
 use sightline_types::codec::copy::CopyEncoder;
 use sightline_types::error::{Error, Result, SqlState};
 
+use super::ranges::{ObjectVersion, load_ranges};
 use super::{CopyIn, Outcome};
 use crate::answer::Answer;
 use crate::session::Session;
@@ -21,13 +23,15 @@ use crate::statement::{done, made, names};
 /// Encoded rows that are handed to the disk together.
 const WRITE_BYTES: usize = 256 << 10;
 
-/// For a file that COPY cannot make anything of.
-const PACKED: &str =
-    "The file is packed. COPY does not unpack it, read_csv does: INSERT INTO … SELECT * FROM read_csv('…').";
-
 /// Whether a file begins as gzip's and zstd's do.
-fn is_packed(start: &[u8]) -> bool {
+pub(super) fn is_packed(start: &[u8]) -> bool {
     start.starts_with(&[0x1f, 0x8b]) || start.starts_with(&[0x28, 0xb5, 0x2f, 0xfd])
+}
+
+/// Adds a hint if the file is packed, since COPY cannot make anything of it.
+pub(super) fn explain_packed(error: Error, packed: Option<bool>) -> Error {
+    let hint = "The file is packed. COPY does not unpack it, read_csv does: INSERT INTO … SELECT * FROM read_csv('…').";
+    if packed == Some(true) { error.hint(hint) } else { error }
 }
 
 /// Refuses ends of a COPY that the session may not use, before anything else is looked at, as PostgreSQL does.
@@ -55,26 +59,30 @@ fn no_program(ctx: &QueryContext) -> Error {
 }
 
 /// COPY … FROM 'file': the rows join the statement's transaction, as those of an INSERT.
-pub(super) async fn read(session: &mut Session, ctx: &Arc<QueryContext>, copy: CopyIn, path: &str) -> Result<Answer> {
-    let root = Root::of(ctx);
-    let path = path.to_string();
+pub(super) async fn read(session: &mut Session, statement: &str, copy: CopyIn, path: &str) -> Result<Answer> {
+    let ctx = copy.ctx.clone();
+    let (root, name) = (Root::of(&ctx), path.to_string());
     let opened = tokio::task::spawn_blocking(move || {
-        let file = root.open(&path)?;
+        let file = root.open(&name)?;
         let bytes = file.size()?;
         Ok::<_, Error>((file, bytes))
     });
     let (file, bytes) =
         ctx.limits.race(opened).await?.map_err(|e| Error::internal(format!("opening a file ended early: {e}")))??;
-    let mut copy = copy.shown("FILE", bytes);
-    let mut chunks = Chunks::start(move || Ok(file));
-    let mut packed = None;
-    let explained = |e: Error, packed: Option<bool>| if packed == Some(true) { e.hint(PACKED) } else { e };
-    while let Some(chunk) = ctx.limits.race(chunks.next()).await?? {
-        packed.get_or_insert_with(|| is_packed(&chunk));
-        copy.write(chunk).await.map_err(|e| explained(e, packed))?;
+    let (mut copy, mut packed) = (copy.shown("FILE", bytes), None);
+    let object = ObjectVersion { statement: statement.to_owned(), tag: file.tag().to_owned(), bytes };
+    if !(path.starts_with(SCHEME) && ctx.limits.race(Box::pin(load_ranges(&mut copy, object))).await??) {
+        // Ranges may have counted already.
+        drop(copy.progress.take());
+        copy = copy.shown("FILE", bytes);
+        let mut chunks = Chunks::start(move || Ok(file));
+        while let Some(chunk) = ctx.limits.race(chunks.next()).await?? {
+            packed.get_or_insert_with(|| is_packed(&chunk));
+            copy.write(chunk).await.map_err(|e| explain_packed(e, packed))?;
+        }
     }
     let Outcome { written, rejected, allowed, notice } =
-        Box::pin(copy.outcome()).await.map_err(|e| explained(e, packed))?;
+        Box::pin(copy.outcome()).await.map_err(|e| explain_packed(e, packed))?;
     let rows = written.rows;
     made::finish(session, allowed, written).await?;
     if let Some(rejected) = rejected {

@@ -19,8 +19,10 @@ use super::filled::Filled;
 use super::upsert::Upsert;
 use super::{check_width, leave, target, targets};
 use crate::exec::write::TableWriter;
+use crate::exec::write::pieces::PieceLoad;
 use crate::session::Session;
 use crate::session::row_locks::Attempts;
+use crate::session::transaction::serialization_failure;
 use crate::statement::made::DmlResult;
 use crate::statement::{change, table};
 
@@ -56,6 +58,23 @@ pub async fn insert_rows(
             return finish(session, made).await;
         }
     }
+}
+
+/// Runs an INSERT without ON CONFLICT whose rows the nodes have written, and returns their number.
+///
+/// # Errors
+/// Those of an INSERT; 40001 if it had to wait for another transaction, which has cost it the parts.
+#[boxed]
+pub async fn insert_pieces(session: &mut Session, insert: &Insert, load: PieceLoad) -> Result<u64> {
+    session.transaction().goes_around = true;
+    let mut attempts = Attempts::default();
+    let attempt = attempts.begin(session).await?;
+    let (table, targets, allowed) = authorize_insert(&attempt.ctx, insert, load.job.destination.mapping.sources.len())?;
+    let mut writer = TableWriter::new(&attempt.ctx, &table, targets)?;
+    load.finish(&mut writer)?;
+    let made = DmlResult { allowed, written: writer.finish().await?, returned: None };
+    let made = made.lock(session, &mut attempts, attempt).await?.ok_or_else(serialization_failure)?;
+    finish(session, made).await
 }
 
 /// Runs a DELETE whose first given relation is `rows`, and returns how many rows it deleted.
