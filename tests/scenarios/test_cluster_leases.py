@@ -5,6 +5,7 @@ import io
 import itertools
 import json
 import re
+from collections import Counter
 
 import psycopg
 import pyarrow.parquet
@@ -96,7 +97,7 @@ class Loads(FilesTest):
         self.bucket.objects["in/one"], home = data, self.cluster.home()
         retries = home.metric(RETRIED)
         self.db.run(f"DROP TABLE IF EXISTS t; CREATE TABLE t AS SELECT * FROM {call}")
-        self.assertTrue(sorted(self.db.rows("TABLE t")) == sorted(self.db.rows(f"SELECT * FROM {call}")), data[:100])
+        self.assertTrue(Counter(self.db.rows("TABLE t")) == Counter(self.db.rows(f"SELECT * FROM {call}")), data[:100])
         return home.metric(RETRIED) - retries
 
     def test_one_text_file_is_cut_between_rows(self):
@@ -112,6 +113,10 @@ class Loads(FilesTest):
             before = self.count_loaded()
             self.assertEqual(self.load_both_ways(data), 0)
             self.assertGreater(min(new - old for old, new in zip(before, self.count_loaded(), strict=True)), 3000)
+        before = self.count_loaded()
+        data = "".join(f"{n}{note}\n" for n in numbers).encode()
+        self.assertEqual(self.load_both_ways(data, "read_csv('s3://parts/in/one', skip_footer => 2)"), 0)
+        self.assertNotEqual(self.count_loaded(), before)
         for indent in (None, 2):
             before = self.count_loaded()
             data = "".join(json.dumps({"id": n, "items": [{"note": note}]}, indent=indent) + "\n" for n in numbers)
@@ -124,9 +129,10 @@ class Loads(FilesTest):
         self.assertEqual(self.load_both_ways(b'id,note\n1,a\n2,"' + rows + b'"\n3,b\n'), 1)
         nested = b'{"id": 1, "items": [\n' + b'{"id": 2, "items": "%s"},\n' % (b"x" * 300) * 8000 + b"{}]}\n"
         self.assertEqual(self.load_both_ways(nested, "read_json('s3://parts/in/one')"), 1)
-        self.assertEqual(
-            self.load_both_ways(b"id,note\n" + rows + b"Total,\n", "read_csv('s3://parts/in/one', skip_footer => 1)"), 0
-        )
+        footed = "read_csv('s3://parts/in/one', skip_footer => 9)"
+        self.assertEqual(self.load_both_ways(b"id,note\n" + b"1,%s\n" % (b"x" * 200_000) * 12, footed), 1)
+        texts = (b"x" * 999 + b"\n") * 1100
+        self.assertEqual(self.load_both_ways(b"note\n" + texts + b"\n" * 2000 + texts), 1)
 
         self.bucket.objects["in/one"] = b"id,note\n" + rows + b"n/a,b\n"
         connection, load = self.cluster.home().connect(), "read_csv('s3://parts/in/one', columns => 'id int')"

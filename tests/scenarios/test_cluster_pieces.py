@@ -272,6 +272,16 @@ class Pipelines(LeaseTest):
             self.execute()
             self.assertEqual((self.db.run("SELECT count(note) FROM t"), self.count_loaded()), (str(count), [0]), query)
 
+    def test_one_large_file_is_committed_batch_by_batch(self):
+        self.start_cluster(compute_nodes=1)
+        self.bucket.objects = {key: data for key, data in self.bucket.objects.items() if not key.startswith("in/")}
+        self.put_file(0, range(60_000))
+        self.put_file(1, [60_000])
+        self.create(trigger="EVERY '1 day'")
+        self.execute()
+        self.assertEqual((self.db.run(COUNT), self.count_loaded()), ("60001|60001", [0]))
+        self.assertEqual(self.db.run("SELECT batches FROM sys.pipelines"), "8")
+
     def test_an_erased_person_stays_out(self):
         self.start_cluster(compute_nodes=1, part_grace_period="1s")
         self.db.run("ALTER TABLE t ADD PRIMARY KEY (id); CREATE ENTITY person ON t KEY (id)")

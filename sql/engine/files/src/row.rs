@@ -182,6 +182,11 @@ impl DataRows {
         self.delay(row, visit)
     }
 
+    /// Whether the last lines were empty, and would be NULLs if a row followed.
+    pub(crate) fn has_empty_lines(&self) -> bool {
+        self.empty_lines > 0
+    }
+
     fn delay(&mut self, row: &mut Row, visit: Visitor<'_>) -> Result<bool> {
         if self.footer_rows == 0 {
             return visit(row);

@@ -19,7 +19,7 @@ use crate::cut::{RowStart, UNIT_BYTES, open_slice, report_bad_cut};
 use crate::detect::{FileColumn, Layout, Origin, detect_table};
 use crate::evidence::Locale;
 use crate::number::Separator;
-use crate::row::{BlankRows, Cell, DataRows, Kind, Row};
+use crate::row::{Cell, DataRows, Kind, Row};
 use crate::share::Slice;
 use crate::skipped::RejectedRows;
 use crate::table::ReadContext;
@@ -219,7 +219,7 @@ impl Source {
             self.compression.is_none() && self.encoding.is_some_and(|encoding| encoding.is_ascii_compatible());
         let width = self.columns.iter().map(|column| column.field + 1).max()?;
         match &self.format {
-            _ if !is_stored || self.layout.footer_rows > 0 || self.layout.blank_rows == BlankRows::Null => None,
+            _ if !is_stored => None,
             Format::Csv(dialect) if !dialect.blanks => Some(RowStart::Csv(dialect, width)),
             Format::Json(json::Shape::Objects { .. }) if self.has_bare_objects => Some(RowStart::JsonObject),
             _ => None,
@@ -338,7 +338,8 @@ impl Source {
         let label = if offset == 0 { self.label.clone() } else { format!("{} after byte {offset}", self.label) };
         let last_head_line = if offset == 0 { self.layout.last_head_line } else { 0 };
         let mut converter = Converter::new(self, &label, columns, schema.clone(), context);
-        let mut data = DataRows::new(last_head_line, self.layout.footer_rows, self.layout.blank_rows);
+        let footer_rows = if is_last { self.layout.footer_rows } else { 0 };
+        let mut data = DataRows::new(last_head_line, footer_rows, self.layout.blank_rows);
         let (mut wanted, mut is_past_head) = (true, false);
         let mut visit = |row: &mut Row| {
             is_past_head |= row.line > last_head_line;
@@ -365,8 +366,9 @@ impl Source {
                 json::read_rows(text, shape, path, &raw.collect::<Vec<_>>(), context.line_max, &mut visit)?;
             }
         }
-        // The next slice would take the rest of the head for data.
-        if !is_last && !is_past_head {
+        // The head and the footer must each lie in one slice, and the meaning of empty lines depends on what follows.
+        let needs_next = !is_last && (!is_past_head || data.has_empty_lines());
+        if wanted && (needs_next || (offset > 0 && data.footer.len() < footer_rows)) {
             return Err(report_bad_cut());
         }
         if let Some(line) = data.skipped_line.filter(|_| self.dialect().is_some()) {

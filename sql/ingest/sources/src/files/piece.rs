@@ -32,7 +32,8 @@ pub(super) fn weigh_file(file: &DueFile) -> u64 {
     file.status.size.max(OPEN_BYTES)
 }
 
-/// Returns at most `count` pieces of whole files, of about `bytes` each. `start` is in the first file.
+/// Returns at most `count` pieces of whole files, of about `bytes` each. `start` is in the first file. There are none if one would
+/// have most of the work: it would take as long as on one node, and without a commit in between.
 pub(super) fn divide_files<'a>(
     due: impl Iterator<Item = &'a DueFile>,
     start: Cursor,
@@ -40,21 +41,22 @@ pub(super) fn divide_files<'a>(
     bytes: u64,
 ) -> Vec<Piece> {
     let (mut pieces, mut room) = (vec![Piece { files: Vec::new(), start }], bytes as i64);
+    let (mut total, mut largest) = (0, 0);
     for file in due {
         let weight = weigh_file(file) as i64;
         // A file goes where most of it fits.
-        if weight / 2 > room && pieces.last().is_some_and(|piece| !piece.files.is_empty()) {
+        if weight / 2 > room && total > 0 {
             if pieces.len() == count {
                 break;
             }
             pieces.push(Piece::default());
             room += bytes as i64;
         }
-        room -= weight;
+        (room, total, largest) = (room - weight, total + weight, largest.max(weight));
         let FileStatus { path, size, modified_us, id: _, tag } = file.status.clone();
         pieces.last_mut().expect("there is a first one").files.push((path, size, modified_us, tag));
     }
-    pieces
+    if 3 * largest > 2 * total { Vec::new() } else { pieces }
 }
 
 pub(super) struct PieceTracker {

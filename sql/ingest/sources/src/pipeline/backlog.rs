@@ -193,6 +193,7 @@ impl Division {
             amount.saturating_mul(unit_bytes).min(load.count_nodes() as u64 * PIECES_PER_NODE * PIECE_BYTES_MAX);
         let count = load.count_pieces(bytes, PIECE_BYTES_MAX);
         if count < 2
+            || pipeline.is_restricted
             || has_erasures(ctx, pipeline)?
             || !is_portable(ctx, pipeline)?
             || !connection.is_current(ctx, &pipeline.input)?

@@ -108,9 +108,7 @@ impl Loader<'_> {
     /// Adds pieces of the backlog to the transaction, and returns a batch that has only the position after them. None if the home
     /// is to gather the next batch itself.
     async fn share_backlog(&mut self, reader: &mut Reader) -> Result<Option<Batch>> {
-        let Pipeline { conflict, cursor, is_restricted, .. } = &self.pipeline;
-        let may_share =
-            self.task.database.engine.has_leases() && conflict.is_none() && cursor.is_none() && !is_restricted;
+        let may_share = self.task.database.engine.has_leases() && self.pipeline.conflict.is_none();
         let (true, Some(connection)) = (may_share && self.sharing.is_due(), reader.get_connection()) else {
             return Ok(None);
         };
