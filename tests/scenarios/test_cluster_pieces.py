@@ -341,3 +341,20 @@ class Pipelines(LeaseTest):
         self.wait_state(f"running|{self.TOTAL + 2}|2")
         distinct = "SELECT count(DISTINCT id), count(DISTINCT note) FROM t"
         self.assertEqual(self.db.run(distinct), f"{self.TOTAL + 2}|{self.TOTAL + 2}")
+
+    def test_all_partitions_advance_in_a_backlog_of_many_batches(self):
+        kafka = KafkaCluster(size=1)
+        self.addCleanup(kafka.close)
+        topic, _ = kafka.create_topic(partitions=3), self.start_cluster(compute_nodes=1)
+        for partition in range(3):
+            # The first messages make the others look large, so that a batch takes only some hundreds.
+            notes = ["x" * 900_000] * 24 + [""] * 1000
+            messages = (json.dumps({"id": 3 * n + partition, "note": note}) for n, note in enumerate(notes))
+            kafka.produce(topic, messages, compression="zstd", partition=partition)
+        self.db.run(f"""DROP SOURCE s; ALTER TABLE t ADD batch timestamptz DEFAULT now();
+            CREATE SOURCE s (id bigint) TYPE kafka FORMAT json WITH (brokers = '{kafka.brokers}', topic = '{topic}')""")
+        self.create(trigger="EVERY '1 day'")
+        self.execute()
+        self.assertEqual((self.db.run(COUNT), self.count_loaded()[0] > 1000), ("3072|3072", True))
+        partitions = self.db.run("SELECT count(DISTINCT id % 3) FROM t GROUP BY batch HAVING count(*) > 100").split()
+        self.assertEqual((len(partitions) > 2, set(partitions)), (True, {"3"}))

@@ -50,27 +50,3 @@ pub(crate) fn divide_offsets(from: &Position, ends: &Offsets, count: usize, size
     }
     pieces
 }
-
-#[cfg(test)]
-mod tests {
-    use super::{Offsets, Position, divide_offsets};
-
-    fn divide(ends: [i64; 3], count: usize, size: u64) -> Vec<Vec<(i32, i64, i64)>> {
-        let offsets = Offsets::from([(0, 10), (1, 0), (2, 5)]);
-        let from = Position { topic: "t".into(), topic_id: None, offsets, epochs: Default::default() };
-        let pieces = divide_offsets(&from, &(0..).zip(ends).collect(), count, size).into_iter();
-        pieces.map(|piece| piece.ends.iter().map(|(n, end)| (*n, piece.start.offsets[n], *end)).collect()).collect()
-    }
-
-    #[test]
-    fn a_small_backlog_is_covered_once() {
-        let expected = [vec![(0, 10, 14)], vec![(0, 14, 16), (2, 5, 7)], vec![(2, 7, 8)]];
-        assert_eq!(divide([16, 0, 8], 5, 4), expected);
-        assert!(divide([10, 0, 5], 5, 4).is_empty());
-    }
-
-    #[test]
-    fn each_partition_of_a_large_backlog_advances() {
-        assert_eq!(divide([610, 300, 105], 2, 5), [vec![(0, 10, 15)], vec![(0, 15, 16), (1, 0, 3), (2, 5, 6)]]);
-    }
-}

@@ -61,6 +61,7 @@ pub struct PieceWriter {
 
 impl PieceWriter {
     /// Notes that some input has been read, and lets other tasks run. A node that stops calling it loses its piece.
+    #[boxed]
     pub async fn note_progress(&mut self) {
         self.steps.fetch_add(1, Ordering::Relaxed);
         tokio::task::yield_now().await;
