@@ -69,6 +69,7 @@ pub struct Node {
     recorder: Service,
     archiver: Service,
     eraser: Service,
+    mover: Service,
     revoker: Service,
     auditor: Service,
     exporter: Service,
@@ -208,6 +209,8 @@ pub async fn start(config: Config) -> Result<Node> {
     let jobs = Service::start(|stop| jobs::serve(Arc::clone(&database), outbound, stop));
     let archiver = Service::start(|stop| sightline_backup::run_archives(Arc::clone(&database), stop));
     let eraser = Service::start(|stop| sightline_erasure::run_erasures(Arc::clone(&database), stop));
+    let peers = relay.as_ref().map(|relay| relay.peers().clone());
+    let mover = Service::start(|stop| crate::cluster::moves::run_moves(Arc::clone(&database), peers, stop));
     let auditor = Service::start(|stop| sightline_audit::run_writer(Arc::clone(&database), stop));
     let revoker = Service::start(|stop| authenticate::revocation::watch(Arc::clone(&database), stop));
     let served = Arc::clone(&database);
@@ -229,6 +232,7 @@ pub async fn start(config: Config) -> Result<Node> {
         recorder,
         archiver,
         eraser,
+        mover,
         revoker,
         auditor,
         exporter,
@@ -260,6 +264,7 @@ impl Node {
             recorder,
             archiver,
             eraser,
+            mover,
             revoker,
             auditor,
             exporter,
@@ -276,6 +281,7 @@ impl Node {
         outbox.stop("outbox").await;
         sampler.stop("sampler").await;
         recorder.stop("recorder").await;
+        mover.stop("mover").await;
         eraser.stop("eraser").await;
         archiver.stop("archiver").await;
         revoker.stop("revoker").await;

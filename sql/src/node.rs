@@ -78,8 +78,7 @@ impl Database {
     pub async fn open_tenure(&self, tenure: &Tenure) -> Result<()> {
         let meta = self.engine.meta();
         let tenants = meta.tenants.values().filter(|t| t.group == tenure.group).map(|t| t.id).collect::<Vec<_>>();
-        self.state.reset_tenants(&tenants);
-        sightline_alerts::reset_tenants(&self.state, &tenants);
+        self.reset_state(&tenants);
         for tenant in tenants {
             temporary::drop_all_schemas(&self.state, tenure, tenant).await?;
         }
@@ -88,6 +87,18 @@ impl Database {
             Some(tenant) => samples::create_metrics_table(&self.state, tenure, tenant.id).await,
             None => Ok(()),
         }
+    }
+
+    /// Makes every feature forget what a restart would forget of these tenants.
+    pub fn reset_state(&self, tenants: &[TenantId]) {
+        self.state.reset_tenants(tenants);
+        sightline_alerts::reset_tenants(&self.state, tenants);
+    }
+
+    /// Drops the temporary relations of a tenant whose sessions have ended. After a failure its next home does.
+    #[boxed]
+    pub async fn drop_temporary_schemas(&self, tenure: &Tenure, tenant: TenantId) {
+        drop(temporary::drop_all_schemas(&self.state, tenure, tenant).await);
     }
 
     /// Drops the temporary relations that sessions left behind before the last stop.

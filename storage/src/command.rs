@@ -4,7 +4,7 @@
 use crate::audit::AuditBatch;
 use crate::cluster::{
     ANALYSIS_LEVEL, API_LEVEL, CONCURRENT_DDL_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, ClusterChange,
-    DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL, PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL,
+    DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL, MOVES_LEVEL, PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL,
     SHREDDING_LEVEL, SOURCES_LEVEL, Tenure,
 };
 use std::sync::LazyLock;
@@ -21,6 +21,7 @@ use crate::catalog::{
 };
 use crate::ids::{GroupId, Index, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 use crate::jobs::{Decision, RunEnd};
+use crate::moves::MoveStep;
 use crate::records::{RecordChange, RecordKind};
 use crate::table::{Deletes, PartDeletes, PartMeta};
 
@@ -152,6 +153,10 @@ pub enum Op {
     AlignOid(GroupId),
     /// Alone in its command: creates a restored tenant's catalog and state, without rows. `Stale` if the tenant exists.
     LoadTenant(Bytes),
+    /// Alone in its command: a step of the [move](crate::moves) with this id.
+    Move(u32, MoveStep),
+    /// Meta group: commits a move, together with the drop of its definition.
+    SetTenantGroup(TenantId, GroupId),
     /// Makes the history of all tables begin with this entry.
     ResetHistory,
     /// The next new definitions of the command take these [reserved](crate::engine::Engine::reserve_oids) OIDs. `Stale` if one
@@ -300,7 +305,8 @@ impl Op {
             Op::PutRecord(change) if change.key.kind > RecordKind::Backup => API_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_API_TABLE => API_LEVEL,
             // An image may hold anything that this binary can store.
-            Op::LoadTenant(_) => LEVEL,
+            Op::LoadTenant(_) | Op::Move(_, MoveStep::Import { .. }) => LEVEL,
+            Op::Move(..) | Op::SetTenantGroup(..) => MOVES_LEVEL,
             Op::UseOids { .. } => CONCURRENT_DDL_LEVEL,
             Op::DropDefinition(_) => DEFINITIONS_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Notification => DEFINITIONS_LEVEL,

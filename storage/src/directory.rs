@@ -60,7 +60,9 @@ pub(crate) const FORMAT_CONCURRENT_DDL: u32 = 13;
 pub(crate) const FORMAT_CONSTRAINTS: u32 = 14;
 /// The format with the paths of `jsonb` documents as columns of parts.
 pub(crate) const FORMAT_SHREDDING: u32 = 15;
-const FORMAT_VERSION: u32 = FORMAT_SHREDDING;
+/// The format with tenants that have moved to another group.
+pub(crate) const FORMAT_MOVES: u32 = 16;
+const FORMAT_VERSION: u32 = FORMAT_MOVES;
 const FORMAT_NAME: &str = "sightline data directory, format";
 pub(crate) const COMPUTE_MARKER: &str = "COMPUTE";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.

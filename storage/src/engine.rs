@@ -49,6 +49,7 @@ use crate::local::LocalLog;
 use crate::log::Log;
 use crate::metrics::Metrics;
 use crate::mirror::Mirror;
+use crate::moves::in_transit;
 use crate::objects::cache::CacheCounts;
 use crate::objects::owner::Ownership;
 use crate::objects::traffic::TrafficCounts;
@@ -366,10 +367,11 @@ impl Engine {
     /// The tenant's state as it is now.
     ///
     /// # Errors
-    /// 3D000 if there is no such tenant; 57P03 if only other nodes hold it.
+    /// 3D000 if there is no such tenant; 57P03 if only other nodes hold it, or if it is in transit.
     pub fn snapshot(&self, tenant: TenantId) -> Result<Arc<TenantSnapshot>> {
         self.published.tenant(tenant).ok_or_else(|| match self.meta().tenant(tenant) {
             Some(def) if !self.holds_group(def.group) => not_held(def.group),
+            Some(_) if self.published.is_in_transit(tenant) => in_transit(),
             _ => no_tenant(tenant),
         })
     }

@@ -11,11 +11,12 @@ use bytes::Bytes;
 use crate::command::{Command, Op};
 use crate::error::Result;
 use crate::ids::{GroupId, Index, TableId, TenantId};
+use crate::moves::MoveStep;
 use crate::rows;
 use crate::snapshot::TenantSnapshot;
 
 /// One entry.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Entry {
     pub(crate) group: GroupId,
     pub(crate) index: Index,
@@ -101,7 +102,11 @@ impl Draft {
         let is_only_events = matches!(self.command.ops[..], [LogOp::Other(Op::Audit(_))]);
         self.appends()
             || is_only_events
-            || self.command.ops.iter().any(|op| matches!(op, LogOp::Other(Op::AddParts { .. })))
+            || self
+                .command
+                .ops
+                .iter()
+                .any(|op| matches!(op, LogOp::Other(Op::AddParts { .. } | Op::Move(_, MoveStep::Import { .. }))))
     }
 }
 

@@ -2,8 +2,9 @@
 //!
 //! Until they are purged, records of their table list their `_row` numbers, which flushes, compactions and restores preserve.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::TryStreamExt;
 use roaring::{RoaringBitmap, RoaringTreemap};
@@ -12,14 +13,15 @@ use sightline_parts::cluster::files::remove_empty_partitions;
 use sightline_parts::cluster::name::is_part_path;
 use sightline_parts::integrity::{extract_file_name, quarantine};
 
-use crate::catalog::tenant::find_tenant_group;
 use crate::catalog::{ColumnDef, TableDef};
 use crate::cluster::run_blocking;
 use crate::command::Op;
 use crate::engine::Engine;
 use crate::error::Result;
-use crate::ids::{Index, ObjectId, TableId, TenantId};
+use crate::ids::{GroupId, Index, ObjectId, TableId, TenantId};
 use crate::kv::{damaged, key};
+use crate::log::Log;
+use crate::moves::{Move, in_transit, list_visited_groups};
 use crate::objects::place::FOLDER;
 use crate::parts::Part;
 use crate::records::{RecordKey, RecordKind};
@@ -27,6 +29,9 @@ use crate::snapshot::{TableSnapshot, TenantSnapshot};
 use crate::table::read::row_numbers;
 use crate::table::store::object_path;
 use crate::table::{Deletes, Deletion, PartStore};
+
+/// A log is cut only as far as its members have reported it, which they do twice a second.
+const REPORT_DELAY: Duration = Duration::from_millis(1500);
 
 impl TenantSnapshot {
     /// The `_row` numbers of a table's erased rows that may still be stored.
@@ -117,10 +122,13 @@ impl Engine {
     /// The paths of a tenant's part files that its manifest does not list. For a bucket, only the tenant's home has any.
     ///
     /// # Errors
-    /// 58030 from the store.
+    /// 58030 from the store; 57P03 during a move, which may still copy a replaced part.
     #[boxed]
     pub async fn list_obsolete_parts(&self, tenant: TenantId) -> Result<Vec<String>> {
-        if self.parts.bucket.is_some() && self.homes().tenure(find_tenant_group(tenant.0)).is_none() {
+        if Move::find(&self.meta(), tenant).is_some() {
+            return Err(in_transit());
+        }
+        if self.parts.bucket.is_some() && self.homes().tenure(self.group(tenant)?).is_none() {
             return Ok(Vec::new());
         }
         let files = self.parts.objects.list(Some(&object_path(&format!("{FOLDER}/{tenant}"))));
@@ -130,16 +138,41 @@ impl Engine {
         Ok(paths)
     }
 
-    /// Removes from this node's log, hot store, cache and damaged copies what a tenant had dropped by this entry of its group.
+    /// Removes from this node's log, hot store, cache and damaged copies what a tenant had dropped by this entry of its group,
+    /// and all that it has left in other groups.
     /// Returns false if a peer still needs the log, or a backup or raft snapshot is reading the hot store.
     ///
     /// # Errors
     /// 58030 or 53100 from the disk.
     #[boxed]
     pub async fn purge_stores(&self, tenant: TenantId, through: Index) -> Result<bool> {
-        let group = find_tenant_group(tenant.0);
-        let is_held = self.holds_group(group);
+        let (own, mut ends) = (self.group(tenant)?, BTreeMap::new());
+        let is_shifted = self.log.call_async(move |w| w.store.group(own).index_offset > 0).await?;
+        let visited = list_visited_groups(&self.meta(), tenant);
+        // After a move, `through` says nothing about any log. Each is cut to its present end instead.
+        for group in visited.into_iter().filter(|group| *group != own).chain(is_shifted.then_some(own)) {
+            let end = if self.holds_group(group) { self.log.read_barrier(group).await? } else { Index(0) };
+            if group != own && self.published.find_copy(group, tenant).is_some() {
+                return Ok(false);
+            }
+            ends.insert(group, end);
+        }
+        if !ends.is_empty() {
+            tokio::time::sleep(REPORT_DELAY).await;
+        }
+        ends.entry(own).or_insert(through);
         self.checkpoint().await?;
+        for (group, end) in ends {
+            if !self.purge_group(group, tenant, end).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// `through` is an index of the log.
+    async fn purge_group(&self, group: GroupId, tenant: TenantId, through: Index) -> Result<bool> {
+        let is_held = self.holds_group(group);
         let stores = self.log.call_async(move |w| {
             let is_cut = !is_held || w.store.raft.extent(group).truncated >= through;
             let is_ready = is_cut && w.store.written().is_some() && !w.store.hot.has_views();

@@ -78,6 +78,9 @@ fn tenant(hasher: &mut Hasher, tenant: &TenantSnapshot) -> Result<()> {
         hasher.bytes(&id.0.to_le_bytes());
         hasher.message(&SequenceStateMessage::from(state));
     }
+    if let Some(id) = tenant.transit {
+        hasher.bytes(&id.to_le_bytes());
+    }
     if let Some(archive) = &tenant.archive {
         hasher.message(&archive.to_message());
         archive.list_paths().for_each(|path| hasher.bytes(path.as_bytes()));

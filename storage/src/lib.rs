@@ -36,6 +36,7 @@ pub mod jobs;
 pub mod keys;
 pub mod log;
 pub mod metrics;
+pub mod moves;
 pub mod parts;
 pub mod records;
 pub mod snapshot;

@@ -1,6 +1,7 @@
 //! What the writer shows to everybody else: the newest snapshots, positions and counters.
 
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -25,7 +26,7 @@ use crate::writer::intake::Intake;
 #[derive(Debug)]
 pub(crate) struct Published {
     meta: RwLock<Arc<MetaCatalog>>,
-    tenants: RwLock<HashMap<TenantId, Arc<TenantSnapshot>>>,
+    tenants: RwLock<Copies>,
     applied: Vec<watch::Sender<Index>>,
     pub(crate) counters: Counters,
     pub(crate) memory: Arc<Budget>,
@@ -47,11 +48,39 @@ pub(crate) struct Published {
     pub(crate) intake: Intake,
 }
 
+/// The tenants of all groups. A node applies each group at its own pace, so it can have two copies of one that has moved.
+#[derive(Debug, Default)]
+struct Copies {
+    visible: HashMap<TenantId, Arc<TenantSnapshot>>,
+    in_transit: HashMap<(TenantId, GroupId), Arc<TenantSnapshot>>,
+}
+
+impl Copies {
+    /// Returns the copy of the same group that it replaces.
+    fn insert(&mut self, copy: Arc<TenantSnapshot>) -> Option<Arc<TenantSnapshot>> {
+        let old = self.remove(copy.group, copy.tenant);
+        if copy.transit.is_some() {
+            self.in_transit.insert((copy.tenant, copy.group), copy);
+        } else if self.visible.get(&copy.tenant).is_none_or(|other| other.index < copy.index) {
+            // A tenant's index rises with each move.
+            self.visible.insert(copy.tenant, copy);
+        }
+        old
+    }
+
+    fn remove(&mut self, group: GroupId, id: TenantId) -> Option<Arc<TenantSnapshot>> {
+        match self.visible.entry(id) {
+            Entry::Occupied(visible) if visible.get().group == group => Some(visible.remove()),
+            Entry::Occupied(_) | Entry::Vacant(_) => self.in_transit.remove(&(id, group)),
+        }
+    }
+}
+
 impl Published {
     /// What a store that was just opened holds.
     pub(crate) fn new(groups: &[GroupState], memory: Arc<Budget>, identity: Option<Identity>) -> Published {
-        let tenants =
-            groups.iter().flat_map(|g| g.tenants.iter().map(|(id, t)| (*id, t.clone()))).collect::<HashMap<_, _>>();
+        let mut tenants = Copies::default();
+        groups.iter().flat_map(|group| group.tenants.values()).for_each(|copy| drop(tenants.insert(copy.clone())));
         let published = Published {
             meta: RwLock::new(groups[META_GROUP.0 as usize].meta.clone()),
             tenants: RwLock::new(tenants),
@@ -78,11 +107,27 @@ impl Published {
     }
 
     pub(crate) fn tenant(&self, id: TenantId) -> Option<Arc<TenantSnapshot>> {
-        self.tenants.read().get(&id).cloned()
+        self.tenants.read().visible.get(&id).cloned()
     }
 
     pub(crate) fn tenants(&self) -> Vec<Arc<TenantSnapshot>> {
-        self.tenants.read().values().cloned().collect()
+        self.tenants.read().visible.values().cloned().collect()
+    }
+
+    /// The tenant's copy in one group, in transit or not.
+    pub(crate) fn find_copy(&self, group: GroupId, id: TenantId) -> Option<Arc<TenantSnapshot>> {
+        let tenants = self.tenants.read();
+        tenants.in_transit.get(&(id, group)).or(tenants.visible.get(&id)).filter(|copy| copy.group == group).cloned()
+    }
+
+    /// The group and tenant of each copy in transit, and the id of its move.
+    pub(crate) fn list_transits(&self) -> Vec<(GroupId, TenantId, u32)> {
+        let tenants = self.tenants.read();
+        tenants.in_transit.values().filter_map(|copy| Some((copy.group, copy.tenant, copy.transit?))).collect()
+    }
+
+    pub(crate) fn is_in_transit(&self, id: TenantId) -> bool {
+        self.tenants.read().in_transit.keys().any(|(tenant, _)| *tenant == id)
     }
 
     /// Where the tenant lives: a tenant that was dropped is there until it is purged.
@@ -103,13 +148,18 @@ impl Published {
             *self.meta.write() = state.meta.clone();
         }
         if !applied.changed.is_empty() || !applied.purged.is_empty() {
-            let changed = applied.changed.iter().filter_map(|id| Some((*id, state.tenants.get(id)?.clone())));
+            let changed = applied.changed.iter().filter_map(|id| state.tenants.get(id));
             // Old snapshots are dropped after the lock: the last holder of many chunks may take its time.
             let mut old = Vec::new();
             let mut tenants = self.tenants.write();
-            old.extend(changed.filter_map(|(id, tenant)| tenants.insert(id, tenant)));
-            old.extend(applied.purged.iter().filter_map(|id| tenants.remove(id)));
+            old.extend(changed.clone().filter_map(|copy| tenants.insert(copy.clone())));
+            old.extend(applied.purged.iter().filter_map(|id| tenants.remove(state.group, *id)));
+            // Under the lock, so that no work sees a resumed tenant in the stay that ends here.
+            for copy in old.iter().chain(changed).filter(|copy| copy.transit.is_some()) {
+                self.homes.close_stay(copy.group, copy.tenant);
+            }
             drop(tenants);
+            applied.purged.iter().for_each(|id| self.homes.forget_stay(state.group, *id));
         }
         self.count(state.group, applied.hot_bytes, applied.hot_rows, applied.key_bytes);
         self.counters.commands.fetch_add(applied.results.len() as u64, Ordering::Relaxed);
@@ -122,8 +172,8 @@ impl Published {
             *self.meta.write() = new.meta.clone();
         }
         let mut tenants = self.tenants.write();
-        tenants.retain(|_, tenant| tenant.group != new.group);
-        tenants.extend(new.tenants.iter().map(|(id, tenant)| (*id, tenant.clone())));
+        old.tenants.keys().for_each(|id| drop(tenants.remove(old.group, *id)));
+        new.tenants.values().for_each(|copy| drop(tenants.insert(copy.clone())));
         drop(tenants);
         self.count_group(old, -1);
         self.count_group(new, 1);
@@ -138,12 +188,12 @@ impl Published {
 
     /// On a compute node: shows a tenant that has no rows.
     pub(crate) fn insert_tenant(&self, snapshot: Arc<TenantSnapshot>) {
-        self.tenants.write().insert(snapshot.tenant, snapshot);
+        self.tenants.write().visible.insert(snapshot.tenant, snapshot);
     }
 
     /// On a compute node: forgets such a tenant.
     pub(crate) fn remove_tenant(&self, id: TenantId) {
-        self.tenants.write().remove(&id);
+        self.tenants.write().visible.remove(&id);
     }
 
     /// Adds a whole group to the counts of memory, or with `sign` -1 subtracts it.

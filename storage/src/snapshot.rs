@@ -243,6 +243,8 @@ pub struct TenantSnapshot {
     /// Set while a backup follows the tenant's commands.
     pub(crate) archive: Option<Arc<Archive>>,
     pub(crate) group: GroupId,
+    /// The id of the [move](crate::moves) that has this copy in transit.
+    pub(crate) transit: Option<u32>,
     /// In a transaction's own view: `index` of the state that it is laid over.
     pub(crate) own_over: Option<Index>,
 }
@@ -266,6 +268,7 @@ impl TenantSnapshot {
             records: Records::default(),
             archive: None,
             group,
+            transit: None,
             own_over: None,
         }
     }

@@ -200,6 +200,7 @@ struct LoadedTenant {
     records: Records,
     archive: Option<ArchiveMessage>,
     waiting_parts: Vec<(Index, PartMeta)>,
+    transit: Option<u32>,
     layouts: HashMap<(TableId, u32), Arc<Layout>>,
 }
 
@@ -220,7 +221,7 @@ impl Loader {
         hot.write(&self.dated)?;
         for ((group, tenant), loaded) in self.tenants {
             let state = &mut self.groups[group.0 as usize];
-            let snapshot = loaded.into_snapshot(group, tenant, state.applied, self.deleter.as_ref());
+            let snapshot = loaded.into_snapshot(group, tenant, state.state_index(), self.deleter.as_ref());
             state.tenants.insert(tenant, Arc::new(snapshot));
         }
         Ok(self.groups)
@@ -251,6 +252,7 @@ impl Loader {
             key::STATE_GROUP => {
                 let message: GroupMessage = decode(v, "the state of a group")?;
                 (state.applied, state.last_at) = (Index(message.applied), message.last_at);
+                state.index_offset = message.index_offset;
                 state.applied_term = message.term.unwrap_or(TERM);
                 state.keys.load_forgotten(Index(message.keys_forgotten));
             }
@@ -281,6 +283,9 @@ impl Loader {
                 table.keyed = Index(message.keyed);
             }
             key::STATE_MARK => {}
+            key::STATE_TRANSIT => {
+                self.tenants.entry((group, tenant)).or_default().transit = Some(key::split_u32(v).ok_or_else(bad)?.0);
+            }
             key::STATE_SEQUENCE => {
                 let (id, _) = key::split_u32(rest).ok_or_else(bad)?;
                 let message: SequenceStateMessage = decode(v, "the state of a sequence")?;
@@ -480,6 +485,7 @@ impl LoadedTenant {
             sequences: Arc::new(self.sequences),
             jobs: self.jobs.into_iter().map(|(object, job)| (object, Arc::new(job))).collect(),
             records: self.records,
+            transit: self.transit,
             ..TenantSnapshot::empty(group, tenant)
         };
         let archive = self.archive.map(|message| Archive::load(message, self.waiting_parts, &snapshot, deleter));

@@ -14,6 +14,6 @@ pub fn list_tenants_at_home(database: &Database) -> Vec<(Tenure, Arc<TenantSnaps
 
 /// None unless the tenant is one of them.
 pub fn read_at_home(database: &Database, tenant: &TenantDef) -> Option<(Tenure, Arc<TenantSnapshot>)> {
-    let tenure = database.engine.homes().open_tenure(tenant.group)?;
+    let tenure = database.engine.homes().open_stay(tenant.group, tenant.id)?;
     Some((tenure, database.engine.snapshot(tenant.id).ok()?))
 }

@@ -4,6 +4,7 @@ mod bootstrap;
 pub(crate) mod commands;
 pub(crate) mod compute;
 mod fragments;
+pub(crate) mod moves;
 pub(crate) mod services;
 pub(crate) mod startup;
 pub(crate) mod tenure;

@@ -82,7 +82,7 @@ fn list_campaigns(snapshot: &TenantSnapshot) -> Vec<ObjectId> {
 async fn run_ticks(database: &Arc<Database>, tenure: &Tenure, tenant: TenantId) {
     loop {
         let campaigns = database.engine.snapshot(tenant).map(|snapshot| list_campaigns(&snapshot)).unwrap_or_default();
-        if campaigns.is_empty() || database.engine.homes().open_tenure(tenure.group).is_none() {
+        if campaigns.is_empty() || database.engine.homes().open_stay(tenure.group, tenant).is_none() {
             return;
         }
         let mut wait = TICK_INTERVAL;
@@ -105,7 +105,7 @@ async fn send_all(sender: &Sender, outbound: &Outbound, limiter: &RateLimiter, s
     let engine = &sender.database.engine;
     let exists =
         || engine.snapshot(sender.tenant).is_ok_and(|snapshot| snapshot.catalog.object(sender.campaign).is_some());
-    while !stop.is_cancelled() && exists() && engine.homes().open_tenure(sender.tenure.group).is_some() {
+    while !stop.is_cancelled() && exists() && engine.homes().open_stay(sender.tenure.group, sender.tenant).is_some() {
         let wait = Box::pin(send_burst(sender, outbound, limiter)).await.unwrap_or_else(|error| {
             let tenant = tenant_name(&sender.database, sender.tenant);
             warn!(code = %error.code(), tenant, campaign = %sender.campaign, "a campaign cannot send");
@@ -124,7 +124,7 @@ async fn send_burst(sender: &Sender, outbound: &Outbound, limiter: &RateLimiter)
     if snapshot.records.of(RecordKind::Notification, sender.campaign).next().is_none() {
         return Ok(SEND_INTERVAL);
     }
-    let _busy = database.track_work(sender.tenure.group);
+    let _busy = database.track_tenant_work(sender.tenure.group, tenant);
     let find_address =
         |channel: &Endpoint| digest_address(channel).unwrap_or_else(|| format!("{tenant} {}", channel.object.def.id));
     let mut admit = |channel: &Endpoint| {

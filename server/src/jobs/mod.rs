@@ -288,7 +288,7 @@ impl Scheduler {
             until: times.after(run.scheduled_at).filter(|_| run.cause == Cause::Due && !run.beside),
             run,
         };
-        let (tenure, busy) = (tenure.clone(), self.database.track_work(tenure.group));
+        let (tenure, busy) = (tenure.clone(), self.database.track_tenant_work(tenure.group, tenant));
         let work = run::run(Arc::clone(&self.database), self.outbound.clone(), attempt);
         tokio::spawn(async move {
             run_within(&tenure, work).await;

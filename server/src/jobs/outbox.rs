@@ -39,16 +39,16 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
     let mut campaigns = JoinSet::new();
     campaigns.spawn(campaigns::serve(database.clone(), outbound.clone(), limiter.clone(), stop.clone()));
     let mut homes = database.engine.homes().subscribe();
-    // The term in which each tenant's stored rate limits were loaded.
+    // The group and term in which each tenant's stored rate limits were loaded.
     let mut loaded = HashMap::new();
     loop {
         channels.retain(|_, (task, _)| !task.is_finished());
         let loaded_before = std::mem::take(&mut loaded);
         for (tenure, snapshot) in list_tenants_at_home(&database) {
-            if loaded_before.get(&snapshot.tenant) != Some(&tenure.term) {
+            if loaded_before.get(&snapshot.tenant) != Some(&(tenure.group, tenure.term)) {
                 limiter.restore(load_recent_sends(&snapshot), database.engine.clock().now_us());
             }
-            loaded.insert(snapshot.tenant, tenure.term);
+            loaded.insert(snapshot.tenant, (tenure.group, tenure.term));
             // A campaign has a sender of its own.
             let is_channel = |id: &_| snapshot.catalog.object(*id).is_none_or(|def| def.kind == ObjectKind::Channel);
             for channel in
@@ -114,7 +114,7 @@ async fn deliver_all(
 ) -> Result<()> {
     let now_us = || database.engine.clock().now_us();
     loop {
-        let busy = database.track_work(tenure.group);
+        let busy = database.track_tenant_work(tenure.group, tenant);
         let delivery = match database.next_delivery(tenant, channel).await? {
             Next::Idle => return Ok(()),
             Next::Wait(at) => {

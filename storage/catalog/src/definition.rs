@@ -11,8 +11,8 @@ use bytes::Bytes;
 use imbl::OrdMap;
 
 use crate::level::{
-    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, PRIVACY_LEVEL,
-    SAFEGUARDS_LEVEL, SOURCES_LEVEL,
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, MOVES_LEVEL,
+    PRIVACY_LEVEL, SAFEGUARDS_LEVEL, SOURCES_LEVEL,
 };
 
 /// The kind of an API key. Its subject is the role.
@@ -69,6 +69,9 @@ const LEVEL_12_KINDS: &[&str] = &["dead letter origins", "revoked link"];
 /// The kinds that level 14 adds.
 const LEVEL_14_KINDS: &[&str] = &["collation", "view collations"];
 
+/// The kinds that level 16 adds.
+const LEVEL_16_KINDS: &[&str] = &["tenant group", "tenant isolation", "tenant move"];
+
 /// One definition. Kind, subject and name identify it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Definition {
@@ -102,6 +105,7 @@ impl Definition {
             kind if LEVEL_12_KINDS.contains(&kind) => SAFEGUARDS_LEVEL,
             EXTENSION_KIND => CONSTRAINTS_LEVEL,
             kind if LEVEL_14_KINDS.contains(&kind) => CONSTRAINTS_LEVEL,
+            kind if LEVEL_16_KINDS.contains(&kind) => MOVES_LEVEL,
             _ => PRIVACY_LEVEL,
         }
     }

@@ -19,7 +19,7 @@ pub struct TenantDef {
     pub name: String,
     /// An operator role, or a role of this tenant.
     pub owner: RoleId,
-    /// Where its catalog and rows live: a row, not a hash, so that a tenant can be moved.
+    /// Where its catalog and rows live: at first [`find_tenant_group`] of its OID.
     pub group: GroupId,
     /// The most connections of roles that are no superusers, or -1.
     pub connection_limit: i32,

@@ -10,6 +10,7 @@ use crate::encryption::PartKey;
 pub struct PartMeta {
     /// Below the root of the object store: `cold/{tenant}/{table}/{partition}/{first:016x}-{last:016x}-{uuid}.parquet`.
     /// In a cluster `-t{term}` follows the uuid, after the id of the [lease](crate::cluster::lease) if there was one.
+    /// `-g{group}` follows that if the tenant has left its first group.
     pub path: String,
     /// Bytes of the file.
     pub size: u64,

@@ -20,6 +20,7 @@ use crate::format::state::HeaderMessage;
 use crate::ids::{DATA_GROUPS, FIRST_TENANT_OID, FIRST_USER_OID, META_GROUP, RoleId, TenantId};
 use crate::kv::key::{self, Kind};
 use crate::kv::{Effect, Family};
+use crate::moves::find_isolated;
 
 /// One command's changes of the meta group.
 pub(super) struct MetaStage {
@@ -64,6 +65,11 @@ impl MetaStage {
             }
             Op::CreateTenant(tenant) => self.create_tenant(tenant),
             Op::PutTenant(tenant) => self.put_tenant(tenant),
+            Op::SetTenantGroup(id, group) => {
+                let Some(tenant) = self.meta.tenant(*id) else { return stale() };
+                self.insert_tenant(TenantDef { group: *group, ..TenantDef::clone(tenant) });
+                Ok(())
+            }
             Op::DropTenant(id) => self.drop_tenant(*id),
             Op::CreateRole(role) => self.create_role(role),
             Op::PutRole(role) => self.put_role(role),
@@ -91,6 +97,7 @@ impl MetaStage {
             Op::InitTenant { .. }
             | Op::Archive(_)
             | Op::LoadTenant(_)
+            | Op::Move(..)
             | Op::ResetHistory
             | Op::UseOids { .. }
             | Op::PurgeTenant
@@ -135,8 +142,13 @@ impl MetaStage {
         if self.meta.tenants.contains_key(&tenant.name) {
             return duplicate_database(&tenant.name);
         }
+        // Tenants are dealt out to the groups in turn, apart from the groups of isolated ones.
+        if tenant.id.0 == 0 {
+            let next = self.meta.next_oid;
+            let is_shared = |oid: &u32| find_isolated(&self.meta, find_tenant_group(*oid)).is_none();
+            self.meta.next_oid = (next..next + DATA_GROUPS).find(is_shared).unwrap_or(next);
+        }
         let id = TenantId(self.oid(tenant.id.0)?);
-        // Tenants are dealt out to the groups in turn; the row remembers it, so that a tenant can be moved later.
         let group = find_tenant_group(id.0);
         self.insert_tenant(TenantDef { id, group, ..tenant.clone() });
         Ok(())

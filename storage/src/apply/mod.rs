@@ -17,6 +17,7 @@ mod invariants;
 mod jobs;
 mod keys;
 mod meta;
+mod moves;
 mod seen;
 mod sequences;
 mod stage;
@@ -25,6 +26,7 @@ mod user_types;
 
 use crate::cluster::Members;
 use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
@@ -44,6 +46,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::format::state::{ChangeMessage, GroupMessage, HotMessage, PieceMessage, SeenCommand, TableMessage};
 use crate::ids::{GroupId, Index, META_GROUP, TableId, TenantId};
 use crate::kv::{Effect, Family, key};
+use crate::moves::in_transit;
 use crate::parts::{Deleter, Part};
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
 use keys::KeysBefore;
@@ -56,6 +59,9 @@ pub(crate) struct GroupState {
     pub(crate) applied: Index,
     /// The term of the entry `applied`; 0 before the first.
     pub(crate) applied_term: u64,
+    /// What the state of tenants adds to the indexes of the log. A tenant that arrives from a group with a longer log raises it,
+    /// so that its indexes keep rising.
+    pub(crate) index_offset: u64,
     /// Empty on a node without peers.
     pub(crate) members: Members,
     /// The time of the last command.
@@ -97,6 +103,7 @@ impl GroupState {
             group,
             applied: Index(0),
             applied_term: 0,
+            index_offset: 0,
             members: Members::default(),
             last_at: i64::MIN,
             meta: Arc::default(),
@@ -113,6 +120,9 @@ impl GroupState {
     /// Only if the entry is damaged; nothing has changed then. The mistakes of commands are in their results.
     pub(crate) fn apply(&mut self, entry: &Entry) -> Result<EntryApplied> {
         assert_eq!(entry.index.0, self.applied.0 + 1, "entries are applied in order");
+        let (offset, shifted) = (self.find_index_offset(entry), OnceCell::new());
+        let shift = || Entry { index: Index(entry.index.0 + offset), ..entry.clone() };
+        let entry = if offset == 0 { entry } else { shifted.get_or_init(shift) };
         let mut run = EntryRun::new(self, entry);
         for command in &entry.commands {
             run.command(command)?;
@@ -122,7 +132,7 @@ impl GroupState {
         if cfg!(debug_assertions) {
             invariants::assert_entry(self, entry, &finished);
         }
-        self.applied_term = entry.term;
+        (self.applied_term, self.index_offset) = (entry.term, offset);
         if let Some(members) = &entry.members {
             self.members = members.clone();
             finished.applied.effects.push(Effect::Put(
@@ -136,7 +146,7 @@ impl GroupState {
 
     fn commit(&mut self, index: Index, finished: Finished) -> EntryApplied {
         let Finished { mut applied, last_at, meta, tenants, touched: _, removed, seen, keys } = finished;
-        self.applied = index;
+        self.applied = Index(index.0 - self.index_offset);
         self.last_at = last_at;
         applied.meta_changed = meta.is_some();
         if let Some(meta) = meta {
@@ -172,6 +182,7 @@ impl GroupState {
             last_at: self.last_at,
             keys_forgotten: self.keys.forgotten().0,
             term: Some(self.applied_term).filter(|term| *term > 1),
+            index_offset: self.index_offset,
         }
     }
 }
@@ -201,6 +212,11 @@ impl GroupState {
         for (tenant, _) in tenants.iter().filter(|(_, t)| t.is_none()) {
             let tables = self.tenants.get(tenant).into_iter().flat_map(|t| t.tables.values());
             tables.for_each(|t| _ = count(Some(t), -1));
+        }
+        // The tables of an imported tenant are not touched.
+        for (id, tenant) in tenants.iter().filter(|(id, _)| !self.tenants.contains_key(id)) {
+            let tables = tenant.iter().flat_map(|tenant| &tenant.tables);
+            tables.filter(|(table, _)| !touched.contains(&(*id, **table))).for_each(|(_, t)| _ = count(Some(t), 1));
         }
         applied.largest = largest;
     }
@@ -325,11 +341,15 @@ impl<'a> EntryRun<'a> {
         if let [LogOp::Other(Op::LoadTenant(image))] = &command.ops[..] {
             return self.load_tenant(id, image).map(|()| Vec::new());
         }
+        if let [LogOp::Other(Op::Move(of, step))] = &command.ops[..] {
+            return self.run_move_step(id, *of, step).map(|()| Vec::new());
+        }
         let fresh;
         let base = match (self.tenant(id), &command.ops[..]) {
             (Some(base), [LogOp::Other(Op::InitTenant { .. }), ..]) if base.catalog.version > 0 => {
                 return Ok(Vec::new());
             }
+            (Some(base), _) if base.transit.is_some() => return Err(in_transit().into()),
             (Some(base), _) => base,
             (None, [LogOp::Other(Op::InitTenant { .. }), ..]) => {
                 fresh = TenantSnapshot::empty(self.state.group, id);

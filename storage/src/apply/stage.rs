@@ -317,11 +317,12 @@ impl<'a> Stage<'a> {
                 self.reset_history();
                 Ok(())
             }
-            Op::PurgeTenant | Op::LoadTenant(_) => {
-                Err(Error::internal("a tenant is purged or loaded by a command of its own").into())
+            Op::PurgeTenant | Op::LoadTenant(_) | Op::Move(..) => {
+                Err(Error::internal("a tenant is purged, loaded or moved by a command of its own").into())
             }
             Op::Boot
             | Op::AlignOid(_)
+            | Op::SetTenantGroup(..)
             | Op::TrimAuditOutbox(_)
             | Op::Cluster(_)
             | Op::CreateTenant(_)

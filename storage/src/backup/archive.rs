@@ -258,7 +258,7 @@ impl Archive {
 /// progress would keep an idle tenant busy forever.
 fn is_replayed(op: &LogOp) -> bool {
     match op {
-        LogOp::Other(Op::NewKeys { .. } | Op::GuardKeys(..) | Op::Archive(_)) => false,
+        LogOp::Other(Op::NewKeys { .. } | Op::GuardKeys(..) | Op::Archive(_) | Op::Move(..)) => false,
         LogOp::Other(Op::PutRecord(change)) => change.key.kind != RecordKind::Backup,
         _ => true,
     }

@@ -209,7 +209,7 @@ fn pin_tenant(writer: &Writer, tenant: TenantId) -> Result<(Arc<HotStore>, Pinne
     let snapshot = writer.published.tenant(tenant).ok_or_else(|| no_tenant(tenant))?;
     writer.store.written().ok_or_else(disk_full)?;
     let group = writer.store.group(snapshot.group);
-    Ok((writer.store.hot.clone(), Pinned { snapshot, index: group.applied, last_at: group.last_at }))
+    Ok((writer.store.hot.clone(), Pinned { snapshot, index: group.state_index(), last_at: group.last_at }))
 }
 
 /// Passes each chunk to `emit`, until that returns false.

@@ -21,6 +21,7 @@ use crate::ids::{GroupId, Index, META_GROUP, TenantId};
 use crate::jobs::{Job, Run, RunStatus};
 use crate::kv::Family;
 use crate::kv::key::{self, Kind};
+use crate::moves::is_placement_kind;
 use crate::records::{RecordChange, RecordKind};
 use crate::snapshot::TenantSnapshot;
 use crate::store::tenant::{TenantLoader, load_meta_pairs};
@@ -49,7 +50,7 @@ pub fn encode_meta(meta: &MetaCatalog) -> Bytes {
     image.define(Kind::Header, 0, &HeaderMessage::of_meta(meta));
     meta.tenants.values().for_each(|def| image.define(Kind::Tenant, def.id.0, &TenantMessage::from(&**def)));
     meta.roles.values().for_each(|def| image.define(Kind::Role, def.id.0, &RoleMessage::from(&**def)));
-    for def in meta.definitions.list().filter(|def| def.kind != KIND) {
+    for def in meta.definitions.list().filter(|def| def.kind != KIND && !is_placement_kind(&def.kind)) {
         image.define(Kind::Definition, def.id, &DefinitionMessage::from(&**def));
     }
     image.encode()

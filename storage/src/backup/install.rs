@@ -13,6 +13,7 @@ use super::image::encode_tenant;
 use super::replay::{Memory, identify_part};
 use super::reservation::{Target, interrupted};
 use super::{PartSource, Replay, Reservation, check_part};
+use crate::budget::Budget;
 use crate::catalog::TenantDef;
 use crate::cluster::run_blocking;
 use crate::command::{Command, Op, Outcome};
@@ -31,15 +32,15 @@ use crate::store::tenant::TenantLoader;
 use crate::table::{PartDeletes, PartMeta, write_parts};
 
 /// The catalog is one command, which must fit into a message between nodes.
-const IMAGE_BYTES_MAX: usize = 192 << 20;
+pub(crate) const IMAGE_BYTES_MAX: usize = 192 << 20;
 /// The most parts in one command, and the size at which it takes no more.
-const BATCH_PARTS: usize = 64;
+pub(crate) const BATCH_PARTS: usize = 64;
 const BATCH_BYTES: u64 = 1 << 30;
 /// Far from an overflow of the counter, and beyond any real table.
 const ROW_ID_MAX: u64 = 1 << 62;
 const CONCURRENT_COPIES: usize = 4;
 /// What one copy holds at most: the pieces of its upload, and what it has read ahead.
-const COPY_BYTES: u64 = ((IN_FLIGHT_MAX + 3) * PIECE_BYTES) as u64;
+pub(crate) const COPY_BYTES: u64 = ((IN_FLIGHT_MAX + 3) * PIECE_BYTES) as u64;
 
 impl Replay {
     /// Reads every part and all hot rows, as [`install`](Replay::install) would, but stores nothing.
@@ -115,7 +116,7 @@ impl Replay {
         let total_bytes = parts.iter().fold(0_u64, |sum, (_, part)| sum.saturating_add(part.meta.size));
         target.store.check_room(total_bytes)?;
         let budget = self.engine.memory();
-        let copies = (budget.limit() / 8 / COPY_BYTES).clamp(1, CONCURRENT_COPIES as u64);
+        let copies = count_concurrent_copies(budget);
         let mut memory = Memory::new(budget);
         memory.resize(total_bytes.min(copies * COPY_BYTES))?;
 
@@ -202,6 +203,10 @@ impl Target {
         let op = write.await.map_err(|e| Error::internal("writing the restored rows failed").source(e))??;
         self.propose(vec![op]).await.map(drop)
     }
+}
+
+pub(crate) fn count_concurrent_copies(budget: &Budget) -> u64 {
+    (budget.limit() / 8 / COPY_BYTES).clamp(1, CONCURRENT_COPIES as u64)
 }
 
 /// Refuses a table that no server produces, and whose next write could stop the log.

@@ -10,7 +10,7 @@
 pub(crate) mod archive;
 mod export;
 pub(crate) mod image;
-mod install;
+pub(crate) mod install;
 mod replay;
 pub(crate) mod reservation;
 
@@ -71,7 +71,7 @@ pub(crate) fn convert_read_error(path: &str, error: object_store::Error) -> Erro
 }
 
 /// Passes the pieces on, and fails instead of ending unless they have the part's size and checksum.
-fn check_part(part: PartId, pieces: ByteStream) -> ByteStream {
+pub(crate) fn check_part(part: PartId, pieces: ByteStream) -> ByteStream {
     let start = (part, pieces, crc32fast::Hasher::new(), 0_u64);
     let checked = stream::try_unfold(start, |(part, mut pieces, mut crc, size)| async move {
         match pieces.try_next().await? {

@@ -18,6 +18,7 @@ use crate::engine::Engine;
 use crate::error::{Error, Result, SqlState};
 use crate::ids::{DATA_GROUPS, Index, TenantId};
 use crate::log::Log;
+use crate::moves::find_isolated;
 use crate::table::{PartMeta, PartStore};
 
 /// The kind of the definition. Its value is the term of the restoring tenure, in eight big-endian bytes.
@@ -98,9 +99,10 @@ impl Engine {
     /// 40001 if this node leads no group; those of the log.
     #[boxed]
     pub async fn reserve_tenant(self: &Arc<Self>) -> Result<Reservation> {
-        let next_oid = self.meta().next_oid;
-        let tenure =
-            (next_oid..next_oid + DATA_GROUPS).find_map(|oid| self.homes().open_tenure(find_tenant_group(oid)));
+        let meta = self.meta();
+        let groups = (meta.next_oid..meta.next_oid + DATA_GROUPS).map(find_tenant_group);
+        let tenures = groups.filter_map(|group| self.homes().open_tenure(group));
+        let tenure = tenures.min_by_key(|tenure| find_isolated(&meta, tenure.group).is_some());
         let (engine, tenure) = (self.clone(), tenure.ok_or_else(interrupted)?);
         // A task of its own, so that a reservation is dropped even if its caller has gone.
         let reserve = tokio::spawn(async move {

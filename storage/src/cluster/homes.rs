@@ -7,6 +7,7 @@ use sightline_parts::cluster::name::Origin;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use super::stays::Stays;
 use super::{NodeId, all_groups, home_moved};
 use crate::error::Result;
 use crate::ids::GroupId;
@@ -83,7 +84,8 @@ pub struct Holders {
 pub struct Homes {
     homes: RwLock<Vec<Home>>,
     holders: RwLock<Vec<Holders>>,
-    changes: watch::Sender<()>,
+    pub(super) stays: Stays,
+    pub(super) changes: watch::Sender<()>,
 }
 
 impl Homes {
@@ -105,6 +107,7 @@ impl Homes {
         Homes {
             homes: RwLock::new(all_groups().map(home).collect()),
             holders: RwLock::new(all_groups().map(|_| holders.clone()).collect()),
+            stays: Stays::default(),
             changes: watch::Sender::new(()),
         }
     }

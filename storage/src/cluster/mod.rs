@@ -10,6 +10,7 @@ pub mod parts;
 mod recovery;
 mod replica;
 mod status;
+mod stays;
 
 pub use agreement::{
     Agreement, CHECK_CONTEXT, Event, GroupWrite, HardState, LogEntry, Members, Premise, SnapshotMeta, StoredGroup, Task,

@@ -99,7 +99,7 @@ impl Engine {
         self.revoke_reservations(Some(tenure)).await?;
         let meta = self.meta();
         let listed = meta.tenants.values().filter(|tenant| tenant.group == tenure.group).collect::<Vec<_>>();
-        let missing = listed.iter().filter(|tenant| self.published.tenant(tenant.id).is_none());
+        let missing = listed.iter().filter(|tenant| self.published.find_copy(tenure.group, tenant.id).is_none());
         let mut ops = missing.map(|tenant| (tenant.id, Op::InitTenant { owner: tenant.owner })).collect::<Vec<_>>();
         let ids = listed.iter().map(|tenant| tenant.id).collect::<std::collections::HashSet<_>>();
         let dropped = held.into_iter().filter(|id| !ids.contains(id) && !is_reserved(&meta, *id));

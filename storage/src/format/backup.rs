@@ -40,6 +40,10 @@ impl PairMessage {
         PairMessage { family: place(&Family::ALL, &family), key: rest.to_vec(), value }
     }
 
+    pub(crate) fn with_value(&self, value: Vec<u8>) -> PairMessage {
+        PairMessage { family: self.family, key: self.key.clone(), value }
+    }
+
     pub(crate) fn find_family(&self) -> Result<Family> {
         placed(&Family::ALL, self.family, "a backup")
     }

@@ -13,6 +13,7 @@ use super::catalog::{RoleMessage, SchemaMessage, TableMessage, TenantMessage, Vi
 use super::cluster::ChangeMessage;
 use super::definition::DefinitionMessage;
 use super::job::{DecisionMessage, RunEndMessage};
+use super::moves::StepMessage;
 use super::object::ObjectMessage;
 use super::record::RecordMessage;
 use super::sequence::SequenceMessage;
@@ -89,7 +90,7 @@ struct CommandMessage {
 struct OpMessage {
     #[prost(
         oneof = "OpKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74, 75, 80, 90, 91, 92, 93, 95, 96, 97, 98, 99, 100, 101, 102"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74, 75, 80, 90, 91, 92, 93, 95, 96, 97, 98, 99, 100, 101, 102, 103, 104"
     )]
     kind: Option<OpKind>,
 }
@@ -207,6 +208,18 @@ enum OpKind {
     KeysKept(KeysKeptMessage),
     #[prost(message, tag = "102")]
     KeysVersion(KeysVersionMessage),
+    #[prost(message, tag = "103")]
+    Move(StepMessage),
+    #[prost(message, tag = "104")]
+    SetTenantGroup(TenantGroupMessage),
+}
+
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+struct TenantGroupMessage {
+    #[prost(uint32, tag = "1")]
+    tenant: u32,
+    #[prost(uint32, tag = "2")]
+    group: u32,
 }
 
 #[derive(Clone, Copy, PartialEq, prost::Message)]
@@ -553,6 +566,10 @@ fn op_kind(op: &LogOp) -> Result<OpKind> {
         Op::TrimAuditOutbox(number) => OpKind::TrimAuditOutbox(*number),
         Op::Archive(change) => OpKind::Archive(change.into()),
         Op::AlignOid(group) => OpKind::AlignOid(group.0),
+        Op::Move(id, step) => OpKind::Move(StepMessage::new(*id, step)),
+        Op::SetTenantGroup(TenantId(tenant), GroupId(group)) => {
+            OpKind::SetTenantGroup(TenantGroupMessage { tenant: *tenant, group: *group })
+        }
         Op::LoadTenant(image) => OpKind::LoadTenant(image.clone()),
         Op::GuardKeys(TableId(table), guard) => match *guard {
             KeyGuard::Removed => OpKind::KeysRemoved(*table),
@@ -651,6 +668,10 @@ fn log_op(kind: OpKind) -> Result<LogOp> {
         OpKind::TrimAuditOutbox(number) => Op::TrimAuditOutbox(number),
         OpKind::Archive(change) => Op::Archive(change.into()),
         OpKind::AlignOid(group) => Op::AlignOid(GroupId(group)),
+        OpKind::Move(message) => Op::Move(message.id, message.into_step()?),
+        OpKind::SetTenantGroup(TenantGroupMessage { tenant, group }) => {
+            Op::SetTenantGroup(TenantId(tenant), GroupId(group))
+        }
         OpKind::LoadTenant(image) => Op::LoadTenant(image),
         OpKind::UseOids(OidsMessage { first, count }) => Op::UseOids { first, count },
         OpKind::ResetHistory(Empty {}) => Op::ResetHistory,

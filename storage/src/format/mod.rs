@@ -4,6 +4,7 @@
 pub(crate) mod backup;
 pub(crate) mod entry;
 pub(crate) mod job;
+pub(crate) mod moves;
 pub(crate) mod record;
 pub(crate) mod state;
 #[cfg(test)]

@@ -46,6 +46,9 @@ pub(crate) struct GroupMessage {
     /// The term of the last applied entry; absent while that is 1.
     #[prost(uint64, optional, tag = "4")]
     pub(crate) term: Option<u64>,
+    /// What the state of tenants adds to the indexes of the log.
+    #[prost(uint64, tag = "5")]
+    pub(crate) index_offset: u64,
 }
 
 /// Where a table stands.

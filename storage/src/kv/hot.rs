@@ -120,6 +120,18 @@ impl HotStore {
         Ok(())
     }
 
+    /// Calls `visit` with each key between `after` and `end` and its value, in stored order, until it returns false.
+    pub(crate) fn scan_after(
+        &self,
+        family: Family,
+        after: &[u8],
+        end: Vec<u8>,
+        visit: impl FnMut(&[u8], &[u8]) -> Result<bool>,
+    ) -> Result<()> {
+        let from = [&self.encode_key(family, after)[..], &[0]].concat();
+        self.open_view().scan(family, (from, end), visit).map(drop)
+    }
+
     /// The hot rows of a table that were deleted, by the entry that did it; some may be in parts since.
     pub(crate) fn deleted_hot(
         &self,

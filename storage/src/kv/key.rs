@@ -166,6 +166,13 @@ pub(crate) const STATE_ARCHIVE: u8 = b'w';
 /// A part that the archive pins; the key goes on with its path.
 pub(crate) const STATE_WAITING_PART: u8 = b'x';
 
+/// The id of the move that has the tenant's copy in transit.
+pub(crate) const STATE_TRANSIT: u8 = b'z';
+
+pub(crate) fn transit(g: GroupId, t: TenantId) -> Vec<u8> {
+    state(g, t, STATE_TRANSIT)
+}
+
 pub(crate) fn archive(g: GroupId, t: TenantId) -> Vec<u8> {
     state(g, t, STATE_ARCHIVE)
 }

@@ -46,11 +46,16 @@ impl LocalLog {
             self.published.meta().require_level(level).map_err(Error::refusal)?;
         }
         self.agreement()?.check_time(command.at)?;
-        let current = || self.published.homes.tenure(group).filter(|_| !is_forwarded(group, &command));
-        match bound.filter(|tenure| tenure.group == group).or_else(current) {
-            Some(tenure) => self.lead(tenure, command).await,
-            None if command.ops.iter().any(adds_parts) => Err(home_moved()),
-            None => self.forward(group, command).await,
+        // The writer gets the group's own tenure, since the end of one tenant's stay must not fail an entry that others share.
+        let current = self.published.homes.tenure(group);
+        let bound = bound.filter(|tenure| tenure.group == group || !is_forwarded(group, &command));
+        match (bound, current) {
+            (Some(bound), Some(tenure)) if bound.origin() == tenure.origin() => self.lead(tenure, command).await,
+            // The tenure has closed, or the tenant has moved to another group.
+            (Some(_), _) => Err(home_moved()),
+            (None, Some(tenure)) if !is_forwarded(group, &command) => self.lead(tenure, command).await,
+            (None, _) if command.ops.iter().any(adds_parts) => Err(home_moved()),
+            (None, _) => self.forward(group, command).await,
         }
     }
 

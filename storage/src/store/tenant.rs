@@ -7,19 +7,27 @@ use crate::format::backup::PairMessage;
 use crate::ids::{GroupId, Index, TenantId};
 use crate::kv::key::{self, Kind};
 use crate::kv::{Effect, Family, damaged};
+use crate::parts::Deleter;
 use crate::snapshot::TenantSnapshot;
 
-/// Takes the catalog first, then state, manifest, hot rows and deletions. It never deletes the files of parts.
+/// Takes the catalog first, then state, manifest, hot rows and deletions.
 pub(crate) struct TenantLoader {
     loader: Loader,
     group: GroupId,
     tenant: TenantId,
     has_tables: bool,
+    takes_history: bool,
 }
 
 impl TenantLoader {
+    /// For a backup. It never deletes the files of parts.
     pub(crate) fn new(group: GroupId, tenant: TenantId) -> TenantLoader {
-        TenantLoader { loader: Loader::new(None), group, tenant, has_tables: false }
+        TenantLoader { loader: Loader::new(None), group, tenant, has_tables: false, takes_history: false }
+    }
+
+    /// For a tenant that comes from another group, with its history. The deleter looks after the files of its parts.
+    pub(crate) fn for_move(group: GroupId, tenant: TenantId, deleter: Option<Deleter>) -> TenantLoader {
+        TenantLoader { loader: Loader::new(deleter), takes_history: true, ..TenantLoader::new(group, tenant) }
     }
 
     /// Loads a pair, and returns the effect that would store it.
@@ -35,6 +43,7 @@ impl TenantLoader {
             Family::Manifest => self.loader.part(&key, &pair.value)?,
             Family::Hot => self.loader.rows(&key, &pair.value)?,
             Family::Deleted => self.loader.deleted(&key, &pair.value)?,
+            Family::History if self.takes_history => {}
             Family::Catalog | Family::History => return Err(damaged("a backup")),
         }
         Ok(Effect::Put(family, key, pair.value))

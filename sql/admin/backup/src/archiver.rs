@@ -33,6 +33,8 @@ use crate::writer::{Writer, find_tenant};
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest wait after a failure.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+/// How long a move waits for the archives of its tenant.
+const LAST_SHIPMENT_TIME: Duration = Duration::from_secs(3);
 const SEGMENT_BYTES: usize = 8 << 20;
 /// Archives that write at a time, which bounds their memory.
 const WRITERS_MAX: usize = 8;
@@ -51,7 +53,7 @@ pub async fn run_archives(database: Arc<Database>, stop: CancellationToken) -> R
         while tasks.try_join_next().is_some() {}
         running.retain(|_, task| !task.is_finished());
         for tenant in database.engine.meta().tenants.values() {
-            let Some(tenure) = database.engine.homes().open_tenure(tenant.group) else { continue };
+            let Some(tenure) = database.engine.homes().open_stay(tenant.group, tenant.id) else { continue };
             let Ok(snapshot) = database.engine.snapshot(tenant.id) else { continue };
             for (location, destination) in
                 Destination::list(&snapshot).filter(|(_, destination)| destination.archive.is_some())
@@ -78,6 +80,24 @@ pub async fn run_archives(database: Arc<Database>, stop: CancellationToken) -> R
     }
     tasks.shutdown().await;
     Ok(())
+}
+
+/// Ships what a tenant's archives have not shipped yet, before a move interrupts them. A failure only widens the gap.
+#[boxed]
+pub async fn ship_archives(database: &Arc<Database>, tenure: &Tenure, tenant: TenantId) {
+    let Ok(snapshot) = database.engine.snapshot(tenant) else { return };
+    let archives = Destination::list(&snapshot).filter(|(_, destination)| destination.archive.is_some());
+    let deadline = Instant::now() + LAST_SHIPMENT_TIME;
+    for location in archives.map(|(location, _)| location.to_string()).collect::<Vec<_>>() {
+        let activity = Backups::of(database).share_activity(tenant, &location);
+        let ship = async {
+            let _turn = activity.turn.lock().await;
+            ship_remainder(database, tenure, tenant, &location).await
+        };
+        if !matches!(tokio::time::timeout_at(deadline, Box::pin(ship)).await, Ok(Ok(()))) {
+            tracing::warn!(%tenant, location, "the latest changes were not archived before a move");
+        }
+    }
 }
 
 /// Ships what an archive has not shipped yet. The caller holds the destination's turn.

@@ -43,7 +43,7 @@ use sightline_storage::backup::RESERVATION_KIND;
 use sightline_syntax::parser::feature::backup::BackupStatement;
 use sightline_syntax::parser::feature::recovery::SwapTenants;
 
-pub use self::archiver::run_archives;
+pub use self::archiver::{run_archives, ship_archives};
 pub use self::ledger::{LedgerCopy, RestoredErasures, copy_ledger, list_lagging_archives, list_retentions};
 pub use self::origin::{copy_to_origins, list_origins};
 pub use self::remote::{SERVICE, serve_call};

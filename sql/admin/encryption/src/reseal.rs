@@ -26,6 +26,7 @@ const ROUND_TIME: Duration = Duration::from_secs(5);
 pub(crate) async fn reseal_secrets(database: &Database) -> Result<usize> {
     let engine = &database.engine;
     let (planner, key) = (engine.clone(), database.options.secret_key.clone());
+    let had_moves = engine.has_moves();
     let (meta_ops, commands) = run_blocking(move || {
         Ok((reseal_definitions(&key, SERVER, &planner.meta().definitions)?, plan_commands(&planner, &key)?))
     })
@@ -39,7 +40,7 @@ pub(crate) async fn reseal_secrets(database: &Database) -> Result<usize> {
             failpoint::pass("encryption::resealed");
         }
     }
-    Ok(pending)
+    Ok(pending + usize::from(had_moves || engine.has_moves()))
 }
 
 /// A command has no tenure if another node leads its tenant.

@@ -23,13 +23,12 @@ use sightline_backup::list_lagging_archives;
 use sightline_context::database::Database;
 use sightline_context::stored::{decode_value, encode_value};
 use sightline_macros::boxed;
-use sightline_storage::catalog::tenant::find_tenant_group;
 use sightline_storage::cluster::{NodeId, Tenure};
 use sightline_storage::command::Op;
 use sightline_storage::failpoint;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::{Index, ObjectId, TableId, TenantId};
+use sightline_types::ids::{Index, META_GROUP, ObjectId, TableId, TenantId};
 
 use crate::ledger::{Stage, advance_erasures, commit_records, list_pending};
 use crate::worker::{Activity, Job};
@@ -56,7 +55,9 @@ enum Request {
 pub async fn serve_request(database: &Database, request: &[u8]) -> Result<Bytes> {
     let (engine, request) = (&database.engine, decode_value(request)?);
     let (Request::ListObsoleteParts { tenant } | Request::PurgeStores { tenant, .. }) = request;
-    let (group, tenant) = (find_tenant_group(tenant), TenantId(tenant));
+    engine.barrier(&[META_GROUP]).await?;
+    let tenant = TenantId(tenant);
+    let group = engine.meta().tenant(tenant).map_or_else(|| engine.group(tenant), |def| Ok(def.group))?;
     if engine.holds_group(group) {
         // A replica that lags would still list a replaced part as current, and so report nothing to wait for.
         engine.barrier(&[group]).await?;

@@ -105,7 +105,7 @@ pub async fn run_erasures(database: Arc<Database>, stop: CancellationToken) -> R
         for tenant in database.engine.meta().tenants.values() {
             let jobs = database.engine.snapshot(tenant.id).and_then(|snapshot| list_jobs(&snapshot));
             for job in jobs.unwrap_or_default() {
-                let Some(tenure) = database.engine.homes().open_tenure(tenant.group) else { break };
+                let Some(tenure) = database.engine.homes().open_stay(tenant.group, tenant.id) else { break };
                 running.entry((tenant.id, job)).or_insert_with(|| {
                     let (database, sweeps, closed) = (database.clone(), sweeps.clone(), tenure.closed.clone());
                     let worker = Worker { database, tenure, tenant: tenant.id, job, sweeps };

@@ -35,10 +35,8 @@ pub(crate) type Entries = Vec<(UsageKey, Totals)>;
 pub(crate) struct Ledger {
     pub(crate) engine: Arc<Engine>,
     pub(crate) tenant: TenantId,
-    /// None if the tenant was gone already.
-    pub(crate) group: Option<GroupId>,
-    /// With the term for which they were loaded.
-    counters: Mutex<Option<(u64, Counters)>>,
+    /// With the tenant's stay for which they were loaded.
+    counters: Mutex<Option<(Tenure, Counters)>>,
     slots: Mutex<BTreeMap<(BudgetKey, u64), Arc<Semaphore>>>,
     usage: Mutex<Usage>,
     /// Bytes when last measured, plus what has been written since; the maximum if unknown.
@@ -61,7 +59,6 @@ struct Usage {
 impl Ledger {
     pub(crate) fn new(engine: Arc<Engine>, tenant: TenantId) -> Ledger {
         Ledger {
-            group: engine.group(tenant).ok(),
             engine,
             tenant,
             counters: Mutex::default(),
@@ -78,24 +75,28 @@ impl Ledger {
         self.engine.clock().now_us()
     }
 
+    /// None if the tenant is gone.
+    pub(crate) fn find_group(&self) -> Option<GroupId> {
+        self.engine.group(self.tenant).ok()
+    }
+
     /// None unless this node is the tenant's home.
     pub(crate) fn find_tenure(&self) -> Option<Tenure> {
-        find_tenure(&self.engine, self.group?)
+        self.engine.homes().find_stay(&find_tenure(&self.engine, self.find_group()?)?, self.tenant)
     }
 
     /// Works on the counters; none unless this node is the home. A new home starts from the saved ones.
     pub(crate) fn with_counters<T>(&self, work: impl FnOnce(&mut Counters, i64) -> T) -> Option<T> {
-        let term = self.find_tenure()?.term;
         let mut counters = self.counters.lock();
-        if counters.as_ref().is_none_or(|(loaded, _)| *loaded < term) {
-            let snapshot = self.engine.snapshot(self.tenant).ok()?;
+        if counters.as_ref().is_none_or(|(loaded, _)| loaded.closed.is_cancelled()) {
+            let (tenure, snapshot) = (self.find_tenure()?, self.engine.snapshot(self.tenant).ok()?);
             let load = |page| {
                 load_record::<Vec<_>>(&snapshot, &name_windows(page)).unwrap_or_else(|error| {
                     tracing::error!(tenant = %self.tenant, %error, "the windows of quotas start anew");
                     None
                 })
             };
-            *counters = Some((term, Counters::new(list_pages().filter_map(load).flatten().collect())));
+            *counters = Some((tenure, Counters::new(list_pages().filter_map(load).flatten().collect())));
         }
         counters.as_mut().map(|(_, counters)| work(counters, self.now_us()))
     }

@@ -104,7 +104,7 @@ impl Quotas {
         let ledger =
             state.ledgers.get(&tenant).cloned().unwrap_or_else(|| Arc::new(Ledger::new(self.engine.clone(), tenant)));
         // Another node may ask about a tenant that this one does not know yet.
-        if ledger.group.is_some() {
+        if ledger.find_group().is_some() {
             state.ledgers.insert(tenant, ledger.clone());
         }
         ledger
@@ -115,7 +115,7 @@ impl Quotas {
         let key = (tenant, role, client.clone());
         let create =
             || Arc::new(RoleAccount::new(ledger.clone(), role, client, self.index.clone(), self.limits.clone()));
-        let account = match ledger.group {
+        let account = match ledger.find_group() {
             Some(_) => self.state.lock().accounts.entry(key).or_insert_with(create).clone(),
             None => create(),
         };

@@ -131,7 +131,7 @@ async fn save_all(quotas: &Quotas, group: Option<GroupId>) {
         return;
     }
     let mut ledgers = quotas.list_ledgers();
-    ledgers.retain(|ledger| group.is_none() || ledger.group == group);
+    ledgers.retain(|ledger| group.is_none() || ledger.find_group() == group);
     let saves = Vec::from_iter(ledgers.into_iter().map(|ledger| save_tenant(quotas, ledger).boxed()));
     let results = stream::iter(saves).buffer_unordered(TENANTS_AT_ONCE).collect::<Vec<_>>().await;
     let mut errors = results.into_iter().filter_map(Result::err);

@@ -83,9 +83,9 @@ pub(crate) async fn call_home<T: DeserializeOwned>(
         if let Some(answer) = answer_here() {
             return Ok(answer);
         }
-        let home =
-            ledger.group.and_then(|group| engine.homes().get(group).leader).filter(|home| *home != engine.node());
-        let Some(agreement) = engine.agreement().filter(|_| ledger.group.is_some()) else { return Err(no_majority()) };
+        let group = ledger.find_group();
+        let home = group.and_then(|group| engine.homes().get(group).leader).filter(|home| *home != engine.node());
+        let Some(agreement) = engine.agreement().filter(|_| group.is_some()) else { return Err(no_majority()) };
         let response = match home {
             Some(home) => agreement.call(home, SERVICE, encode_value(request)).await,
             None => Err(no_majority()),

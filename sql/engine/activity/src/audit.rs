@@ -167,8 +167,8 @@ async fn confirm_batch(
     if let Err(error) = result
         && !is_dropped()
     {
-        if error.code() == SqlState::INVALID_CATALOG_NAME {
-            // The tenant is not initialized yet, and the log would repeat this result for the same id.
+        if error.code() == SqlState::INVALID_CATALOG_NAME || sightline_storage::moves::is_in_transit(&error) {
+            // The tenant is not initialized yet or is moving, and the log would repeat this result for the same id.
             *command = Command::new(command.tenant, command.at, command.base, std::mem::take(&mut command.ops));
         }
         return Err(error.detail("The audit log could not be written."));

@@ -358,7 +358,7 @@ impl Database {
         let name = if startup.database.is_empty() { &startup.user } else { &startup.database };
         let tenant = find_tenant(&meta, name);
         // Before the snapshot, which must be read within the tenure.
-        let tenure = tenant.map(|t| self.choose_tenure(t.group, startup.wants_replica())).transpose()?;
+        let tenure = tenant.map(|t| self.choose_tenure(t, startup.wants_replica())).transpose()?;
         // The role is looked up first, as in PostgreSQL; without a tenant only operators are known.
         let snapshot = tenant.map(|t| self.engine.snapshot(t.id)).transpose()?;
         let role = find_role(&meta, snapshot.as_ref().map(|s| &*s.catalog), &startup.user)?;
@@ -596,7 +596,7 @@ impl Database {
     pub fn settle_sequences(&self) {
         all_groups()
             .filter_map(|group| self.engine.homes().tenure(group))
-            .for_each(|tenure| self.sequences.settle_group(&self.engine, &tenure));
+            .for_each(|tenure| self.sequences.settle_group(&self.engine, &tenure, None));
     }
 
     /// Bytes of the temporary files of all statements.

@@ -21,6 +21,7 @@ pub mod masking;
 pub mod meter;
 pub mod object;
 pub mod partition;
+pub mod placement;
 pub mod progress;
 pub mod protect;
 pub mod query;

@@ -308,10 +308,11 @@ impl Sequences {
     }
 
     /// Returns the unused numbers of a group's sequences, so that the next start or the next home continues without a gap.
-    pub(crate) fn settle_group(&self, engine: &Engine, tenure: &Tenure) {
+    /// With `only`, those of one tenant.
+    pub(crate) fn settle_group(&self, engine: &Engine, tenure: &Tenure, only: Option<TenantId>) {
         let known = self.ranges.lock().keys().copied().collect::<Vec<_>>();
         for (tenant, id) in known {
-            if engine.group(tenant).is_ok_and(|group| group == tenure.group) {
+            if only.is_none_or(|only| only == tenant) && engine.group(tenant).is_ok_and(|group| group == tenure.group) {
                 // A failure only leaves a gap.
                 drop(self.settle(engine, tenure, tenant, id));
             }

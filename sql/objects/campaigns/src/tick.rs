@@ -82,7 +82,7 @@ pub async fn run_tick(database: &Arc<Database>, tenure: &Tenure, tenant: TenantI
     if !enrols && !advances && !records.has(FAILURE) {
         return Ok(false);
     }
-    let _busy = database.track_work(tenure.group);
+    let _busy = database.track_tenant_work(tenure.group, tenant);
     // A failing enrolment must not hold up those who are enrolled already.
     let enrolled = if enrols { run_transaction(database, tenant, def, Work::Enrol).await } else { Ok(false) };
     let advanced = if advances { run_transaction(database, tenant, def, Work::Advance).await } else { Ok(false) };

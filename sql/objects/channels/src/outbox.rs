@@ -437,7 +437,7 @@ impl<'a> Outbox<'a> {
 pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: ObjectId) -> Result<Next> {
     let group = database.engine.group(tenant)?;
     loop {
-        let Some(tenure) = database.engine.homes().open_tenure(group) else { return Ok(Next::Idle) };
+        let Some(tenure) = database.engine.homes().open_stay(group, tenant) else { return Ok(Next::Idle) };
         let (snapshot, now_us) = (database.engine.snapshot(tenant)?, database.engine.clock().now_us());
         let mut outbox = Outbox::of(&snapshot, channel.0)?;
         let first = match outbox.first_due(now_us)? {

@@ -16,7 +16,7 @@ use sightline_macros::boxed;
 use sightline_objects::abort_uploads;
 use sightline_objects::place::{FOLDER, delete_objects};
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::{TableId, TenantId};
+use sightline_types::ids::{GroupId, TableId, TenantId};
 
 use super::ledger::Ledger;
 use super::name::{Origin, find_lease};
@@ -35,12 +35,15 @@ pub struct Grant {
     pub(crate) generation: Option<u64>,
     #[prost(bool, tag = "4")]
     pub(crate) may_shred: bool,
+    /// 0 from a release in which no tenant moves.
+    #[prost(uint32, tag = "5")]
+    group: u32,
 }
 
 impl Grant {
     /// Completes the path of a new part. The id lengthens the random field, so that every release can parse the name.
     pub(crate) fn name_part(&self, stem: &str) -> String {
-        format!("{stem}{:016x}-t{}.parquet", self.id, self.term)
+        Origin { group: GroupId(self.group), term: self.term }.name_part(&format!("{stem}{:016x}", self.id))
     }
 }
 
@@ -65,7 +68,7 @@ impl Lease {
     pub fn open(store: &PartStore, origin: Origin, tenant: TenantId, table: TableId) -> Option<Lease> {
         let ledger = store.ledger.clone().filter(|_| store.bucket.is_some())?;
         let (generation, may_shred) = (store.choose_generation(tenant), store.may_shred());
-        let grant = Grant { id: ledger.open_lease(), term: origin.term, generation, may_shred };
+        let grant = Grant { id: ledger.open_lease(), term: origin.term, generation, may_shred, group: origin.group.0 };
         let (store, folder) = (store.clone(), format!("{FOLDER}/{tenant}/{table}/"));
         Some(Lease {
             store,

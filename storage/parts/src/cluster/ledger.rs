@@ -359,7 +359,7 @@ impl Drafts {
 
     /// Completes the path of a new part and protects it from deletion.
     pub(crate) fn add(&self, stem: &str) -> String {
-        let path = format!("{stem}-t{}.parquet", self.origin.term);
+        let path = self.origin.name_part(stem);
         self.ledger.state.lock().drafts.insert(path.clone(), (self.origin, Stage::Writing));
         self.paths.lock().push(path.clone());
         path

@@ -2,7 +2,7 @@
 
 use sightline_catalog::tenant::find_tenant_group;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::{GroupId, TenantId};
+use sightline_types::ids::{DATA_GROUPS, GroupId, META_GROUP, TenantId};
 
 use crate::PartMeta;
 use crate::store::object_path;
@@ -21,7 +21,7 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// Parses `cold/{tenant}/{table}/{partition}/{first}-{last}-{uuid}[-t{term}].parquet`; none for any other path.
+    /// Parses `cold/{tenant}/{table}/{partition}/{first}-{last}-{uuid}[-t{term}[-g{group}]].parquet`; none for any other path.
     pub fn parse(path: &str) -> Option<Origin> {
         // The store escapes `.`, `..` and control characters, and drops empty segments.
         if path.len() > PATH_BYTES_MAX || object_path(path).as_ref() != path {
@@ -40,13 +40,28 @@ impl Origin {
             Some(field) => field.strip_prefix('t')?.parse().ok()?,
             None => 1,
         };
-        fields.next().is_none().then_some(Origin { group, term })
+        let is_whole = fields.next().is_none_or(|field| field.starts_with('g')) && fields.next().is_none();
+        is_whole.then_some(Origin { group, term })
+    }
+
+    /// Completes the path of a new part. It names the group only if that is not the one in which its tenant was created.
+    pub(super) fn name_part(self, stem: &str) -> String {
+        let Origin { group, term } = self;
+        match group == META_GROUP || find_group(stem) == Some(group) {
+            true => format!("{stem}-t{term}.parquet"),
+            false => format!("{stem}-t{term}-g{group}.parquet"),
+        }
     }
 }
 
-/// The group of a part's tenant. It is computed, because the catalog has no record of a dropped tenant.
+/// The only group that ever lists a part. The path tells, because the catalog has no record of a dropped tenant.
 pub fn find_group(path: &str) -> Option<GroupId> {
-    Some(find_tenant_group(find_tenant(path)?.0))
+    let tenant = find_tenant(path)?;
+    let last_field = path.strip_suffix(".parquet").and_then(|stem| stem.rsplit('-').next());
+    match last_field.and_then(|field| field.strip_prefix('g')) {
+        Some(group) => group.parse().ok().filter(|group| (1..=DATA_GROUPS).contains(group)).map(GroupId),
+        None => Some(find_tenant_group(tenant.0)),
+    }
 }
 
 pub fn find_tenant(path: &str) -> Option<TenantId> {

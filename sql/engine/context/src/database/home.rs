@@ -1,15 +1,18 @@
 //! This node as the home of tenants: admission to a tenure, read barriers, and the start and end of a tenure.
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use sightline_macros::boxed;
+use sightline_storage::catalog::TenantDef;
 use sightline_storage::cluster::{
     ClusterStatus, GroupStatus, LEVEL, Members, NodeDef, NodeId, NodeStatus, Phase, ReplicaStatus, Tenure, all_groups,
 };
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::{DATA_GROUPS, GroupId, META_GROUP, TenantId};
+use sightline_types::ids::{GroupId, META_GROUP, TenantId};
 use tokio::time::{Instant, sleep};
 
 use super::{Database, Registered, find_tenant};
@@ -22,20 +25,25 @@ const DRAIN_GRACE: Duration = Duration::from_secs(10);
 const EXIT_GRACE: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The number of runs and deliveries in progress, by group.
+/// The number of runs and deliveries in progress, by group and tenant.
 #[derive(Debug, Default)]
-pub(super) struct BackgroundWork([AtomicUsize; DATA_GROUPS as usize + 1]);
+pub(super) struct BackgroundWork(Mutex<BTreeMap<(GroupId, TenantId), usize>>);
 
 /// Marks a group as busy until it is dropped.
 #[derive(Debug)]
 pub struct WorkGuard {
     work: Arc<BackgroundWork>,
-    group: GroupId,
+    key: (GroupId, TenantId),
 }
 
 impl Drop for WorkGuard {
     fn drop(&mut self) {
-        self.work.0[self.group.0 as usize].fetch_sub(1, Ordering::Relaxed);
+        if let Entry::Occupied(mut count) = self.work.0.lock().entry(self.key) {
+            *count.get_mut() -= 1;
+            if *count.get() == 0 {
+                count.remove();
+            }
+        }
     }
 }
 
@@ -54,8 +62,11 @@ impl Database {
     }
 
     /// The tenure of a client's new session.
-    pub(super) fn choose_tenure(&self, group: GroupId, on_replica: bool) -> Result<Tenure> {
-        if on_replica { Ok(Tenure::for_replica(group)) } else { self.find_open_tenure(group) }
+    pub(super) fn choose_tenure(&self, tenant: &TenantDef, on_replica: bool) -> Result<Tenure> {
+        match on_replica {
+            true => Ok(Tenure::for_replica(tenant.group)),
+            false => self.engine.homes().open_stay(tenant.group, tenant.id).ok_or_else(not_home),
+        }
     }
 
     /// The tenure in which work of a tenant continues, also during a handover.
@@ -64,7 +75,8 @@ impl Database {
     /// 57P03 if this node has none, 3D000 if the tenant is gone.
     pub fn find_tenure(&self, tenant: TenantId) -> Result<Tenure> {
         let home = self.engine.homes().get(self.engine.group(tenant)?);
-        home.tenure.filter(|(_, phase)| *phase != Phase::Opening).map(|(tenure, _)| tenure).ok_or_else(not_home)
+        let tenure = home.tenure.filter(|(_, phase)| *phase != Phase::Opening);
+        tenure.and_then(|(tenure, _)| self.engine.homes().find_stay(&tenure, tenant)).ok_or_else(not_home)
     }
 
     /// Brings the database's definition and its roles up to date before a login reads them. An unknown name is no error here.
@@ -82,8 +94,8 @@ impl Database {
         if known != Some(tenant.group) {
             self.engine.barrier(&[tenant.group]).await?;
         }
-        self.choose_tenure(tenant.group, on_replica)?;
-        let starting = |_| Error::new(SqlState::CANNOT_CONNECT_NOW, "the database is being created or dropped");
+        self.choose_tenure(&tenant, on_replica)?;
+        let starting = |_| Error::new(SqlState::CANNOT_CONNECT_NOW, "the database is being created, moved or dropped");
         self.engine.snapshot(tenant.id).map(drop).map_err(starting)
     }
 
@@ -116,14 +128,24 @@ impl Database {
 
     /// Registers a run or delivery, so that a handover waits for it.
     pub fn track_work(&self, group: GroupId) -> WorkGuard {
-        self.background.0[group.0 as usize].fetch_add(1, Ordering::Relaxed);
-        WorkGuard { work: self.background.clone(), group }
+        self.track_tenant_work(group, TenantId(0))
+    }
+
+    /// As [`track_work`](Database::track_work), and a move of the tenant waits for it too.
+    pub fn track_tenant_work(&self, group: GroupId, tenant: TenantId) -> WorkGuard {
+        *self.background.0.lock().entry((group, tenant)).or_default() += 1;
+        WorkGuard { work: self.background.clone(), key: (group, tenant) }
     }
 
     /// Whether the group has no session, run or delivery on this node.
     pub fn is_group_idle(&self, group: GroupId) -> bool {
-        self.background.0[group.0 as usize].load(Ordering::Relaxed) == 0
-            && self.sessions.lock().values().all(|session| !is_at_home(session, group))
+        self.is_idle(group, None)
+    }
+
+    fn is_idle(&self, group: GroupId, only: Option<TenantId>) -> bool {
+        let is_chosen = |(of, tenant): &(GroupId, TenantId)| *of == group && only.is_none_or(|only| only == *tenant);
+        let has_work = self.background.0.lock().keys().any(is_chosen);
+        !has_work && self.sessions.lock().values().all(|session| !is_at_home(session, group, only))
     }
 
     /// Forgets what a restart would forget of these tenants.
@@ -137,26 +159,39 @@ impl Database {
     /// of sequences.
     #[boxed]
     pub async fn drain_group(self: &Arc<Self>, tenure: &Tenure) {
+        self.drain(tenure, None).await;
+    }
+
+    /// As [`drain_group`](Database::drain_group), for one tenant that is about to move.
+    #[boxed]
+    pub async fn drain_tenant(self: &Arc<Self>, tenure: &Tenure, tenant: TenantId) {
+        self.drain(tenure, Some(tenant)).await;
+    }
+
+    async fn drain(self: &Arc<Self>, tenure: &Tenure, only: Option<TenantId>) {
         let deadline = Instant::now() + DRAIN_GRACE;
-        while !self.is_group_idle(tenure.group) && !tenure.closed.is_cancelled() {
+        while !self.is_idle(tenure.group, only) && !tenure.closed.is_cancelled() {
             let now = Instant::now();
-            self.end_sessions(|s| is_at_home(s, tenure.group) && (now >= deadline || s.running.lock().is_idle));
+            self.end_sessions(|s| is_at_home(s, tenure.group, only) && (now >= deadline || s.running.lock().is_idle));
             if now >= deadline + EXIT_GRACE {
                 break;
             }
             sleep(POLL_INTERVAL).await;
         }
         let (database, tenure) = (self.clone(), tenure.clone());
-        let settled = tokio::task::spawn_blocking(move || database.sequences.settle_group(&database.engine, &tenure));
+        let settled =
+            tokio::task::spawn_blocking(move || database.sequences.settle_group(&database.engine, &tenure, only));
         if let Err(error) = settled.await {
             tracing::warn!(%error, "sequences were not settled before a handover");
         }
     }
 
-    /// Ends the sessions of tenants that have been dropped.
+    /// Ends the sessions of tenants that have been dropped, or have moved to another group.
     pub fn end_orphaned_sessions(&self) {
         // The catalog is read under the lock of the sessions, so it is at least as new as their tenants.
-        self.end_sessions(|session| self.engine.meta().tenant(session.info.tenant).is_none());
+        self.end_sessions(|session| {
+            self.engine.meta().tenant(session.info.tenant).is_none_or(|tenant| tenant.group != session.tenure.group)
+        });
     }
 
     /// Ends the replica sessions of groups that this node no longer holds.
@@ -197,8 +232,8 @@ pub fn find_largest_lag(status: &ClusterStatus, node: NodeId) -> u64 {
     replicas.filter(|replica| replica.node == node).map(|replica| replica.lag).max().unwrap_or_default()
 }
 
-fn is_at_home(session: &Registered, group: GroupId) -> bool {
-    session.tenure.group == group && !session.tenure.is_replica()
+fn is_at_home(session: &Registered, group: GroupId, only: Option<TenantId>) -> bool {
+    session.tenure.group == group && !session.tenure.is_replica() && only.is_none_or(|only| only == session.info.tenant)
 }
 
 fn not_home() -> Error {

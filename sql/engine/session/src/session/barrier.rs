@@ -6,6 +6,7 @@
 use std::time::{Duration, Instant};
 
 use sightline_macros::boxed;
+use sightline_storage::cluster::home_moved;
 use sightline_syntax::parser::Body;
 use sightline_types::error::Result;
 
@@ -41,6 +42,10 @@ impl Session {
         if self.database.engine.is_clustered() && !self.is_covered() {
             let began = (!self.input.lag.is_zero()).then(Instant::now);
             self.limits().race(self.database.engine.tenure_barrier(self.tenure())).await??;
+            // The barrier says nothing about a group that the tenant has moved to.
+            if self.database.engine.group(self.identity.tenant).is_ok_and(|group| group != self.tenure().group) {
+                return Err(home_moved());
+            }
             (self.input.covered, self.input.began) = (self.input.current, began);
         }
         Ok(())

@@ -2,13 +2,16 @@
 
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::objects::find_visible_tenant;
+use sightline_context::placement::{isolate_tenant, move_tenant, share_group};
 use sightline_context::query::QueryContext;
-use sightline_storage::cluster::{ClusterChange, NodeId, NodeState, REPLICAS};
+use sightline_storage::cluster::{ClusterChange, MOVES_LEVEL, NodeId, NodeState, REPLICAS};
 use sightline_storage::command::Op;
 use sightline_syntax::parser::cluster::ClusterStatement;
 use sightline_types::error::{Error, Result, SqlState};
 
-use super::tenant::change_meta;
+use super::feature::require_level;
+use super::tenant::{change_meta, missing};
 use super::{changes_node, done};
 use crate::answer::Answer;
 use crate::session::Session;
@@ -23,7 +26,20 @@ pub(super) async fn run(session: &mut Session, statement: ClusterStatement) -> R
         return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "this server is not part of a cluster")
             .hint("Stop it, run \"sightline cluster init\" on its data directory, and start it with --peer-listen."));
     }
+    let find_database = |name: &str| {
+        require_level(&ctx, MOVES_LEVEL, "moving a database")?;
+        find_visible_tenant(&ctx, name).map(|tenant| tenant.id).ok_or_else(|| missing(name))
+    };
     let change = match statement {
+        ClusterStatement::Move(name, group) => {
+            return move_tenant(&ctx, allowed, find_database(&name)?, group).await.map(|()| done(TAG));
+        }
+        ClusterStatement::Isolate(name) => {
+            return isolate_tenant(&ctx, allowed, find_database(&name)?).await.map(|()| done(TAG));
+        }
+        ClusterStatement::Share(name) => {
+            return share_group(&ctx, allowed, find_database(&name)?).await.map(|()| done(TAG));
+        }
         ClusterStatement::Drain(node) | ClusterStatement::Resume(node) | ClusterStatement::Remove(node)
             if ctx.database.cluster_status().compute_nodes.iter().any(|known| known.def.id == NodeId(node)) =>
         {

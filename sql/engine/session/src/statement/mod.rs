@@ -166,7 +166,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         Body::Feature(statement) => feature::run(session, statement.as_ref(), &prepared.parameters, &parameters).await,
         Body::Restore(statement) => Box::pin(restore::run(session, statement)).await,
         Body::Tenant(tenant) => Box::pin(tenant::run(session, tenant)).await,
-        Body::Cluster(statement) => Box::pin(cluster::run(session, *statement)).await,
+        Body::Cluster(statement) => Box::pin(cluster::run(session, statement.clone())).await,
         Body::Role(role) => Box::pin(role::run(session, role)).await,
         Body::Access(statement) => Box::pin(grant::run(session, statement)).await,
         Body::Set(set) => {

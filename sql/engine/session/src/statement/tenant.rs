@@ -158,7 +158,7 @@ fn checked_limit(limit: i32) -> Result<i32> {
     Ok(limit)
 }
 
-fn missing(name: &str) -> Error {
+pub(super) fn missing(name: &str) -> Error {
     Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{name}\" does not exist"))
 }
 
