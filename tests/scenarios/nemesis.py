@@ -2,6 +2,7 @@
 
     unshare --net --mount python nemesis.py SECONDS [bucket] [spread] [disks]
 
+Tenants move between groups all the while.
 With `bucket` the cluster also has two compute nodes, which have faults of their own, and all nodes load files.
 With `disks` each node has a file system in memory, which gets full.
 With `spread` the cluster has five nodes, and replaces a lost one so soon that groups move during the faults.
@@ -233,7 +234,7 @@ def main(seconds, with_bucket, spread, with_disks):
     with closing(network), kind(network=network, optimised=True, trust_remote="true", **settings) as cluster:
         for _ in range(2 * with_bucket):
             cluster.add_compute_node()
-        with Workload(cluster, seed, bucket=bucket) as workload:
+        with Workload(cluster, seed, bucket=bucket, with_moves=True) as workload:
             nemesis, order, deadline = Nemesis(cluster, workload, seed, hold=5), [], time.monotonic() + seconds
             shuffler = random.Random(seed)
             while time.monotonic() < deadline:

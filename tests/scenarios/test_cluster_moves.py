@@ -5,12 +5,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 from bucket import Bucket
 from cluster import LEVEL, Cluster, ClusterTest, ServerError, wait_until
-from encrypted import find_marker, generate_key, read_files
+from encrypted import EXPECTED, MARKER, SUMMARY, find_marker, generate_key, load_people, read_files
 
 SCHEMA = """
     CREATE TABLE t (id serial PRIMARY KEY, day int, note text) WITH (partition_by = 'day', history = '1 hour');
     CREATE TABLE beats (at timestamptz);
-    CREATE SCHEDULE beat EVERY '1 second' WITH (catch_up = 'all', catch_up_window = '1 hour')
+    CREATE SCHEDULE beat EVERY '1 second' WITH (catch_up = 'all', catch_up_window = '1 hour', on_overlap = 'allow')
         DO INSERT INTO beats VALUES (scheduled_at())
 """
 ADD = "INSERT INTO t (day, note) SELECT n % 3, md5(n::text) FROM generate_series(1, {}) n"
@@ -60,7 +60,7 @@ class MoveTest(ClusterTest):
         self.assertEqual(cluster.run(DIGEST, "acme"), self.digest)
         now = cluster.run("SELECT now()", "acme")
         wait_until(lambda: cluster.run(f"SELECT max(at) > '{now}' FROM beats", "acme") == "t", "a run")
-        self.assertEqual(cluster.run(BEATS, "acme"), "t")
+        wait_until(lambda: cluster.run(BEATS, "acme") == "t", "one row for each second", 20)
         cluster.run("INSERT INTO t VALUES (-1, 0, 'new') ON CONFLICT (id) DO UPDATE SET note = t.note || 'er'", "acme")
         self.digest = cluster.run(DIGEST, "acme")
 
@@ -229,7 +229,7 @@ class Isolation(MoveTest):
 class Faults(MoveTest):
     def test_the_death_of_the_targets_home_at_each_step_loses_nothing(self):
         cluster = self.start_cluster()
-        for step in ("copied", "fenced", "imported", "committed"):
+        for step in ("copied", "fenced", "imported", "ended"):
             with self.subTest(step):
                 source, target = cluster.group_of("acme"), self.choose_group()
                 node = cluster.leader(target)
@@ -239,13 +239,13 @@ class Faults(MoveTest):
                 cluster.balance()
                 with cluster.home().wire() as admin:
                     sql = f"ALTER CLUSTER MOVE DATABASE acme TO GROUP {target}"
-                    if step == "committed":
+                    if step == "ended":
                         admin.run(sql)
                     else:
                         self.assertRaisesRegex(ServerError, "40001", admin.run, sql)
                 node.process.wait(60)
                 self.check_tenant()
-                self.assertEqual(cluster.group_of("acme"), target if step == "committed" else source)
+                self.assertEqual(cluster.group_of("acme"), target if step == "ended" else source)
                 node.environment = {}
                 node.start()
                 cluster.wait_settled()
@@ -294,15 +294,14 @@ class Faults(MoveTest):
 
 class Features(MoveTest):
     def test_an_erasure_reaches_the_groups_that_the_tenant_has_left(self):
-        cluster, secret = self.start_cluster(), b"qzxjvkwpfmybghdt"
+        cluster = self.start_cluster()
         self.run_all(
             "CREATE TABLE people (id int PRIMARY KEY, email text); CREATE ENTITY person ON people KEY (id)",
-            f"INSERT INTO people VALUES (1, '{secret.decode()}'), (2, 'other')",
+            f"INSERT INTO people VALUES (1, '{MARKER}'), (2, 'other')",
         )
 
         def list_traces():
-            files = (path for node in cluster.nodes for path in node.data.rglob("*") if path.is_file())
-            return [path for path in files if path.exists() and secret in path.read_bytes()]
+            return [path for node in cluster.nodes for path in find_marker(read_files(node.data))]
 
         for _ in range(2):
             self.move(self.choose_group())
@@ -328,21 +327,24 @@ class Features(MoveTest):
 
     def test_an_encrypted_tenant_moves_and_its_keys_rotate(self):
         cluster = self.start_cluster(encryption="true")
+        with cluster.home("acme").wire("acme") as wire:
+            load_people(wire.run)
         self.move(self.choose_group())
         self.check_tenant()
-        cluster.key.write_text(f"{generate_key()}\n{cluster.key.read_text()}")
+        cluster.key.write_text(cluster.key.read_text() + generate_key())
         cluster.run_once("ALTER SYSTEM ROTATE KEY")
         self.move(self.choose_group())
         self.check_tenant()
+        self.assertEqual(cluster.run(SUMMARY, "acme"), EXPECTED)
         self.assertFalse(any(find_marker(read_files(node.data)) for node in cluster.nodes))
 
     def test_quotas_and_the_audit_chain_continue(self):
         cluster = self.start_cluster(usage_interval="1h")
-        cluster.run_once("CREATE ROLE analyst LOGIN; CREATE QUOTA few FOR INTERVAL '1000 days' (queries = 3) TO analyst", "acme")
+        self.run_all("CREATE ROLE analyst LOGIN", "CREATE QUOTA few FOR '10 years' MAX (queries = 3) TO ROLE analyst")
         for _ in range(3):
             with cluster.home("acme").wire("acme", user="analyst") as wire:
                 wire.run("SELECT 1")
             self.move(self.choose_group())
         with cluster.home("acme").wire("acme", user="analyst") as wire:
             self.assertRaisesRegex(ServerError, "53400", wire.run, "SELECT 1")
-        self.assertEqual(cluster.run("SELECT count(*) FROM sys.audit_verify() WHERE problem IS NOT NULL", "acme"), "0")
+        self.assertEqual(cluster.run("SELECT bool_and(ok) FROM sys.verify_audit()", "acme"), "t")

@@ -163,10 +163,27 @@ class Client:
             workload.fed_rows = firsts.stop
 
 
+class Operator(Client):
+    def move_tenants(self):
+        """Moves tenants to random groups, so that faults meet each step of a move."""
+        while not self.workload.stopping.wait(self.random.uniform(0, 6)):
+            if self.connect():
+                name, group = self.random.choice(self.workload.tenants).name, self.random.randint(1, 16)
+                try:
+                    self.wire.run(f"ALTER CLUSTER MOVE DATABASE {name} TO GROUP {group}")
+                    self.workload.moves["done"] += 1
+                except (ServerError, OSError) as error:
+                    self.workload.moves["failed"] += 1
+                    self.disconnect()
+                    # A fault has aborted it, or the last move goes on without its session.
+                    if getattr(error, "sqlstate", None) not in ("40001", "55006"):
+                        self.workload.count_error(error, "a move")
+
+
 class Workload:
     """Runs from `__enter__` to `__exit__`; then call `check`. With the cluster's `bucket` it also loads files."""
 
-    def __init__(self, cluster, seed, tenants=3, writers=3, watchers=4, bucket=None):
+    def __init__(self, cluster, seed, tenants=3, writers=3, watchers=4, bucket=None, with_moves=False):
         self.cluster, self.random, self.bucket, self.fed_rows = cluster, random.Random(seed), bucket, 0
         for number in range(LOAD_FILES if bucket else 0):
             rows = "".join(f"{n}\n" for n in range(number, LOAD_ROWS, LOAD_FILES))
@@ -184,6 +201,11 @@ class Workload:
             for role, timeout in [*roles, (Client.read_in_stages, 15)]:
                 client = Client(self, tenant, lambda: list(cluster.nodes), self.random.random(), timeout)
                 self.threads.append(threading.Thread(target=self._run_client, args=(role, client), daemon=True))
+        self.moves = Counter(done=0) if with_moves else None
+        if with_moves:
+            client = Operator(self, Tenant("sightline"), lambda: list(cluster.nodes), self.random.random(), 60)
+            arguments = (Operator.move_tenants, client)
+            self.threads.append(threading.Thread(target=self._run_client, args=arguments, daemon=True))
 
     def _create(self, name, table, script):
         exists = f"SELECT to_regclass('{table}')"
@@ -264,6 +286,7 @@ class Workload:
     def check(self):
         """Compares the histories with what the tenants' present homes hold."""
         problems = self.unexpected + (self._check_pipeline() if self.bucket else [])
+        problems += ["no tenant has moved"] if self.moves and not self.moves["done"] else []
         for tenant in self.tenants:
             history, final = tenant.history, self._read_final_state(tenant.name)
             problems += [f"{tenant.name}: {kind}: {evidence}" for kind, evidence in find_anomalies(history, final)]
@@ -279,4 +302,4 @@ class Workload:
         draws = sum(len(history.sequence) + len(history.counter) for history in histories)
         loads = dict(Counter(outcome for tenant in self.tenants for outcome in tenant.loads))
         writes = f"appends {dict(appends)}, loads {loads}, {self.fed_rows} rows for the pipeline"
-        return f"{writes}, {reads} reads, {draws} draws, errors {dict(self.errors)}"
+        return f"{writes}, {reads} reads, {draws} draws, moves {dict(self.moves or {})}, errors {dict(self.errors)}"

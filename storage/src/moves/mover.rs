@@ -26,6 +26,7 @@ use crate::cluster::{Tenure, no_majority};
 use crate::command::{Command, Op, Outcome};
 use crate::engine::Engine;
 use crate::error::{Error, Result, SqlState};
+use crate::failpoint;
 use crate::flush::has_lost_tenure;
 use crate::format::moves::{RangeRequest, Request, RequestMessage};
 use crate::ids::{GroupId, Index, META_GROUP, TenantId};
@@ -154,6 +155,7 @@ impl Mover {
             if Move::find_by_id(&meta, id).is_some() {
                 return Ok(());
             }
+            failpoint::pass("move::ended");
             self.hooks.reset(tenant);
             let stays = meta.tenant(tenant).is_some_and(|tenant| tenant.group == tenure.group);
             self.propose(&tenure, tenant, id, if stays { MoveStep::Resume } else { MoveStep::Discard }).await

@@ -81,10 +81,9 @@ impl Receiver {
         tokio::time::timeout(TRANSIT_MAX, Box::pin(self.import())).await.map_err(|_| report_long_transit())??;
         failpoint::pass("move::imported");
         match self.engine.propose_meta(vec![Op::DropDefinition(id), Op::SetTenantGroup(tenant, target)]).await? {
-            Outcome::Applied(_) => failpoint::pass("move::committed"),
-            Outcome::Conflict | Outcome::Moved | Outcome::Stale => return Err(interrupted()),
+            Outcome::Applied(_) => Ok(()),
+            Outcome::Conflict | Outcome::Moved | Outcome::Stale => Err(interrupted()),
         }
-        Ok(())
     }
 
     /// Deletes the copies that no manifest lists.

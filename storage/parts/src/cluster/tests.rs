@@ -81,6 +81,11 @@ fn names_give_the_group_and_the_term() {
     assert_eq!(Origin::parse(&path(12)), Some(Origin { group: GROUP, term: 12 }));
     let old = "cold/16/7/c1=a!2Fb/2024-01/01-02-abc.parquet";
     assert_eq!(Origin::parse(old), Some(Origin { group: GroupId(1), term: 1 }));
+    let moved = Origin { group: GroupId(GROUP.0 % DATA_GROUPS + 1), term: 3 };
+    assert_eq!(Origin::parse(&moved.name_part(STEM)), Some(moved));
+    for ending in ["t3-g0", "t3-g17", "t3-g", "t3-x2", "t3-g2-g2", "g2"] {
+        assert_eq!(Origin::parse(&format!("{STEM}-{ending}.parquet")), None, "{ending}");
+    }
     for other in [
         "",
         "SIGHTLINE",

@@ -159,7 +159,7 @@ impl Round {
     async fn load_on(&self, node: NodeId, piece: Bytes) -> Result<LoadedPiece> {
         let PieceJob { ctx, destination, reader } = &self.job;
         let (holder, lease) = (Holder::connect(&ctx.database, node).await?, self.job.open_lease());
-        // For each piece anew, so that a long load survives a change to another table.
+        // Checked for each piece, so that a long load survives a change to another table.
         let committed = ctx.database.engine.snapshot(ctx.identity.tenant)?;
         if !is_alike(ctx, &committed) || !is_known(ctx, &committed, destination) {
             lease.release();
