@@ -188,9 +188,15 @@ class Receivers(CampaignTest):
 
     def test_a_server_that_knows_no_address_does_not_suppress_them_all(self):
         self.create_shop(60)
-        self.create_mail(replies={f"c{key}@x.example": ["550 Unrouteable address"] for key in range(1, 61)})
-        self.start("STEP a SEND TEMPLATE hello VIA mail")
+        smtp = self.create_mail(replies={f"c{key}@x.example": ["550 Unrouteable address"] for key in range(1, 61)})
+        self.start("STEP a SEND TEMPLATE hello VIA mail", "WITH (retry_backoff = '10 minutes')")
         self.expect("SELECT state, active, dead_letters FROM sys.campaigns", "failing|36|24")
+        # A new table is no reason to try another address, but a changed channel is.
+        self.db.run("CREATE TABLE unrelated (n int)")
+        time.sleep(1)
+        self.assertEqual(len(smtp.greetings), 24)
+        self.db.run("ALTER CHANNEL mail SET (sender = 'other@x.example')")
+        self.expect("SELECT state, active, dead_letters FROM sys.campaigns", "failing|35|25")
 
     def test_a_wrong_port_uses_up_nobody(self):
         self.create_shop(20)

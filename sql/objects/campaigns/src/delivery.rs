@@ -248,7 +248,7 @@ impl Sender {
             for (lease, failure) in own.filter_map(|(lease, result)| Some((lease, result.as_ref().err()?))) {
                 let has_sent = steps.sum(&lease.message.step, &[SENT]) > 0;
                 if hold.count_failure(failure, lease.message.attempts, has_sent) {
-                    hold.extend(&lease.message.id, lease.redact(&failure.error), at, snapshot.catalog.version);
+                    hold.extend(&lease.message.id, lease.redact(&failure.error), at, snapshot);
                 }
             }
             ops.extend((!hold.is_empty()).then(|| records.put(&name, &hold)));

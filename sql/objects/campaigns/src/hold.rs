@@ -1,13 +1,15 @@
 //! Holds the messages of a channel that refuses them all, so that a wrong password does not use up the audience.
 //!
-//! While a channel is held, its messages stay due. One is tried after each backoff, and after each change of the catalog,
-//! which may have corrected the channel or its secret. The first that is sent ends the hold. The messages take turns, in case
+//! While a channel is held, its messages stay due. One is tried after each backoff, and after each change of an object
+//! that may have been the cause, such as the channel or its secret. The first that is sent ends the hold. The messages take turns, in case
 //! the receiver refuses only some.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 use sightline_channels::outbox::{Blame, Failure};
 use sightline_context::stored::decode_value;
-use sightline_storage::catalog::ObjectDef;
+use sightline_storage::catalog::{ObjectDef, ObjectKind};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
 use sightline_types::ids::ObjectId;
@@ -34,7 +36,9 @@ pub(crate) struct Hold {
     /// The bursts that have failed since the hold began; 0 before that.
     failures: u32,
     failed_at: i64,
-    catalog_version: u64,
+    /// [`fingerprint_objects`] at that time.
+    #[serde(rename = "catalog_version")]
+    fingerprint: u64,
     /// The id of the message that failed last.
     last_id: String,
 }
@@ -58,7 +62,7 @@ impl Hold {
     ) -> Option<String> {
         let backoff = def.options.retry_backoff_us.saturating_mul(1 << self.failures.checked_sub(1)?.min(30));
         let due = self.failed_at.saturating_add(backoff.min(def.options.retry_max_backoff_us));
-        if now_us < due && self.catalog_version == snapshot.catalog.version {
+        if now_us < due && self.fingerprint == fingerprint_objects(snapshot) {
             return None;
         }
         let is_queued = |m: &Message| m.channel == channel && m.outcome.is_none() && now_us < m.expires_at;
@@ -84,15 +88,26 @@ impl Hold {
     }
 
     /// Holds the channel for another backoff. `error` must not name the recipient.
-    pub(crate) fn extend(&mut self, id: &str, error: String, at: i64, catalog_version: u64) {
+    pub(crate) fn extend(&mut self, id: &str, error: String, at: i64, snapshot: &TenantSnapshot) {
         self.failures = self.failures.saturating_add((at != self.failed_at).into());
-        (self.error, self.failed_at, self.catalog_version) = (error, at, catalog_version);
+        (self.error, self.failed_at, self.fingerprint) = (error, at, fingerprint_objects(snapshot));
         self.last_id = id.to_string();
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.rejections == 0 && self.refused_messages == 0 && self.failures == 0
     }
+}
+
+/// Changes with the objects that a delivery depends on. The catalog's version would also change when the campaign creates
+/// a hidden table for its first failure.
+fn fingerprint_objects(snapshot: &TenantSnapshot) -> u64 {
+    let kinds = [ObjectKind::Channel, ObjectKind::Secret, ObjectKind::Template, ObjectKind::Campaign];
+    let mut hasher = DefaultHasher::new();
+    for def in snapshot.catalog.objects.values().filter(|def| kinds.contains(&def.kind)) {
+        (def.id.0, def.version, &def.clauses, def.since).hash(&mut hasher);
+    }
+    hasher.finish()
 }
 
 /// Why messages of the campaign are held, if any are.
