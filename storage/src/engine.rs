@@ -49,7 +49,7 @@ use crate::local::LocalLog;
 use crate::log::Log;
 use crate::metrics::Metrics;
 use crate::mirror::Mirror;
-use crate::moves::in_transit;
+use crate::moves::{has_moved, in_transit};
 use crate::objects::cache::CacheCounts;
 use crate::objects::owner::Ownership;
 use crate::objects::traffic::TrafficCounts;
@@ -371,7 +371,7 @@ impl Engine {
     pub fn snapshot(&self, tenant: TenantId) -> Result<Arc<TenantSnapshot>> {
         self.published.tenant(tenant).ok_or_else(|| match self.meta().tenant(tenant) {
             Some(def) if !self.holds_group(def.group) => not_held(def.group),
-            Some(_) if self.published.is_in_transit(tenant) => in_transit(),
+            Some(_) if self.published.is_in_transit(tenant) || has_moved(&self.meta(), tenant) => in_transit(),
             _ => no_tenant(tenant),
         })
     }

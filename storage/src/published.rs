@@ -182,6 +182,13 @@ impl Published {
 
     /// On a compute node: shows a member's meta catalog.
     pub(crate) fn replace_meta(&self, meta: MetaCatalog) {
+        let mut tenants = self.tenants.write();
+        for def in meta.tenants.values() {
+            if let Some(moved) = tenants.visible.get_mut(&def.id).filter(|copy| copy.group != def.group) {
+                Arc::make_mut(moved).group = def.group;
+            }
+        }
+        drop(tenants);
         *self.meta.write() = Arc::new(meta);
         self.applied[META_GROUP.0 as usize].send_modify(|applied| applied.0 += 1);
     }

@@ -160,6 +160,27 @@ class Moves(MoveTest):
             self.assertEqual([login.result() for login in logins], ["open"] * 3)
         self.assertEqual(cluster.run("SELECT count(*) FROM pg_class WHERE relname = 'scratch'", "acme"), "0")
 
+    def test_logins_and_jobs_outlast_a_drain_that_takes_its_full_time(self):
+        cluster = self.start_cluster()
+        self.run_all(
+            "CREATE TABLE slow (n int)",
+            "CREATE SCHEDULE once MANUAL WITH (pause_after_failures = 1) DO INSERT INTO slow SELECT 1 FROM pg_sleep(13)",
+            "EXECUTE SCHEDULE once",
+        )
+        runs = "SELECT status, attempt FROM sys.job_runs WHERE name = 'once'"
+        wait_until(lambda: cluster.run(runs, "acme") == "running|1", "the run")
+        idle, target = self.enterContext(cluster.home("acme").wire("acme")), self.choose_group()
+        with ThreadPoolExecutor() as pool:
+            moving = pool.submit(self.move, target)
+            self.assertRaisesRegex(ServerError, "57P01", idle.receive)
+            logins = [pool.submit(cluster.run_once, DIGEST, "acme", node) for node in cluster.nodes]
+            renaming = pool.submit(cluster.run_once, "ALTER DATABASE acme RENAME TO other")
+            self.assertEqual([login.result() for login in logins], [self.digest] * 3)
+            moving.result()
+            self.assertIn(renaming.exception().sqlstate, ("55006", "40001"))
+        wait_until(lambda: cluster.run(runs, "acme") == "succeeded|2", "the second attempt")
+        self.assertEqual(cluster.run("TABLE slow", "acme"), "1")
+
     def test_wrong_requests_are_refused(self):
         cluster = self.start_cluster(1)
         cluster.run("CREATE ROLE analyst LOGIN")
@@ -215,7 +236,7 @@ class Isolation(MoveTest):
         self.assertEqual(cluster.run("SELECT name FROM sys.tenants WHERE is_isolated"), "acme")
         self.assert_fails("55000", f"ALTER CLUSTER MOVE DATABASE a TO GROUP {group}")
         self.assert_fails("55000", "ALTER CLUSTER MOVE DATABASE acme TO GROUP 1")
-        cluster.run_once("ALTER CLUSTER SHARE DATABASE acme")
+        cluster.run_once("ALTER CLUSTER SHARE TENANT acme")
         self.move(group, "a")
 
     def test_a_tenant_leaves_the_group_of_the_default_tenant(self):

@@ -14,14 +14,18 @@ use sightline_sql::database::Database;
 use sightline_storage::cluster::{Home, Homes, NodeId, Phase, no_majority};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::{GroupId, META_GROUP};
+use sightline_storage::moves::in_transit;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 /// How long a login waits for a home.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long it waits in all while its database is moved, which has to drain it first.
+const MOVE_TIMEOUT: Duration = Duration::from_secs(60);
 /// A node that has had no leader for longer refuses at once, so that clients try the next host of their list.
 const LEADERLESS_MAX: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -69,6 +73,7 @@ pub struct HomeSearch<'a> {
     database: &'a str,
     /// Any node that holds the database will do.
     on_replica: bool,
+    began: Instant,
     deadline: Instant,
     changes: watch::Receiver<()>,
     attempted: bool,
@@ -110,8 +115,16 @@ impl Relay {
     }
 
     pub fn search<'a>(&'a self, database: &'a str, on_replica: bool) -> HomeSearch<'a> {
-        let (deadline, changes) = (Instant::now() + SEARCH_TIMEOUT, self.homes().subscribe());
-        HomeSearch { relay: self, database, on_replica, deadline, changes, attempted: false }
+        let (began, changes) = (Instant::now(), self.homes().subscribe());
+        HomeSearch {
+            relay: self,
+            database,
+            on_replica,
+            began,
+            deadline: began + SEARCH_TIMEOUT,
+            changes,
+            attempted: false,
+        }
     }
 
     /// Counts a relayed client.
@@ -228,14 +241,15 @@ impl HomeSearch<'_> {
     /// 57P03 when the time is up, or the node stops.
     #[boxed]
     pub async fn next(&mut self) -> Result<Route> {
-        let (relay, deadline) = (self.relay, self.deadline);
+        let relay = self.relay;
         let mut groups = std::iter::once(META_GROUP).chain(relay.database.home_group(self.database));
         if !self.attempted && groups.any(|group| relay.is_long_leaderless(group)) {
             return Err(no_majority());
         }
-        match relay.stop.run_until_cancelled(timeout_at(deadline, Box::pin(self.find()))).await {
+        match relay.stop.run_until_cancelled(Box::pin(self.find())).await {
             Some(Ok(route)) => Ok(route),
             Some(Err(_)) if relay.homes().get(META_GROUP).leader.is_none() => Err(no_majority()),
+            Some(Err(_)) if relay.database.is_moving(self.database) => Err(in_transit()),
             Some(Err(_)) => {
                 let message = format!("the leader of database \"{}\" cannot be reached", self.database);
                 Err(Error::new(SqlState::CANNOT_CONNECT_NOW, message)
@@ -245,16 +259,23 @@ impl HomeSearch<'_> {
         }
     }
 
-    async fn find(&mut self) -> Route {
+    async fn find(&mut self) -> Result<Route, Elapsed> {
         loop {
-            if std::mem::replace(&mut self.attempted, true) {
-                let _changed = timeout(RETRY_PAUSE, self.changes.changed()).await;
+            if self.relay.database.is_moving(self.database) {
+                self.deadline = (Instant::now() + SEARCH_TIMEOUT).min(self.began + MOVE_TIMEOUT);
             }
-            self.changes.mark_unchanged();
-            if let Some(route) = self.try_route().await {
-                return route;
+            if let Some(route) = timeout_at(self.deadline, self.attempt()).await? {
+                return Ok(route);
             }
         }
+    }
+
+    async fn attempt(&mut self) -> Option<Route> {
+        if std::mem::replace(&mut self.attempted, true) {
+            let _changed = timeout(RETRY_PAUSE, self.changes.changed()).await;
+        }
+        self.changes.mark_unchanged();
+        self.try_route().await
     }
 
     async fn try_route(&self) -> Option<Route> {

@@ -35,6 +35,11 @@ impl Homes {
         self.with_stay(tenure, tenant, |stay| stay.tenure.clone())
     }
 
+    /// Whether a tenant of the group is being drained for a move.
+    pub fn has_departure(&self, group: GroupId) -> bool {
+        self.stays.0.lock().values().any(|stay| stay.is_leaving && stay.tenure.group == group)
+    }
+
     /// None if the tenure has closed, or the tenant is leaving already.
     pub(crate) fn begin_departure(&self, tenure: &Tenure, tenant: TenantId) -> Option<Departure<'_>> {
         let begin = |stay: &mut Stay| (!std::mem::replace(&mut stay.is_leaving, true)).then(|| stay.tenure.clone());

@@ -94,16 +94,25 @@ impl Engine {
     pub async fn reconcile_tenants(&self, tenure: &Tenure) -> Result<()> {
         // Listed before the barrier: a tenant created after it must not look dropped.
         let held = self.published.tenants().into_iter().filter(|tenant| tenant.group == tenure.group);
-        let held = held.map(|tenant| tenant.tenant).collect::<Vec<_>>();
+        let held = held.map(|tenant| (tenant.tenant, tenant.index)).collect::<Vec<_>>();
         self.tenure_barrier(tenure).await?;
         self.revoke_reservations(Some(tenure)).await?;
-        let meta = self.meta();
-        let listed = meta.tenants.values().filter(|tenant| tenant.group == tenure.group).collect::<Vec<_>>();
-        let missing = listed.iter().filter(|tenant| self.published.find_copy(tenure.group, tenant.id).is_none());
+        let (meta, group) = (self.meta(), tenure.group);
+        let listed = meta.tenants.values().filter(|tenant| tenant.group == group).collect::<Vec<_>>();
+        // The catalog is read again after the copy, which a move may have discarded meanwhile.
+        let is_missing = |id| {
+            self.published.find_copy(group, id).is_none()
+                && self.meta().tenant(id).is_some_and(|now| now.group == group)
+        };
+        let missing = listed.iter().filter(|tenant| is_missing(tenant.id));
         let mut ops = missing.map(|tenant| (tenant.id, Op::InitTenant { owner: tenant.owner })).collect::<Vec<_>>();
         let ids = listed.iter().map(|tenant| tenant.id).collect::<std::collections::HashSet<_>>();
-        let dropped = held.into_iter().filter(|id| !ids.contains(id) && !is_reserved(&meta, *id));
-        ops.extend(dropped.map(|id| (id, Op::PurgeTenant)));
+        // A move settles its own copies. Only a recovery leaves one behind that no move has touched since it was listed.
+        let is_stray = |id, index| {
+            meta.tenant(id).is_none() || self.published.find_copy(group, id).is_some_and(|copy| copy.index == index)
+        };
+        let dropped = held.into_iter().filter(|(id, index)| !ids.contains(id) && is_stray(*id, *index));
+        ops.extend(dropped.filter(|(id, _)| !is_reserved(&meta, *id)).map(|(id, _)| (id, Op::PurgeTenant)));
         for (tenant, op) in ops {
             let command = Command::new(Some(tenant), self.clock.now_us(), Index(0), vec![op]).within(Some(tenure));
             expect_applied(self.log().propose(tenure.group, command).await?)?;

@@ -24,6 +24,7 @@ mod deletes;
 mod history;
 mod jobs;
 mod keys;
+mod moves;
 mod user_types;
 
 /// A directory of its own and helpers on its engine.

@@ -98,6 +98,11 @@ pub(crate) fn list_visited_groups(meta: &MetaCatalog, tenant: TenantId) -> Vec<G
     visits.filter_map(|visit| visit.name.parse().ok().map(GroupId)).collect()
 }
 
+/// Whether a move of the tenant has ever begun. A node that lags may then have none of its copies.
+pub(crate) fn has_moved(meta: &MetaCatalog, tenant: TenantId) -> bool {
+    meta.definitions.list_subject(VISIT_KIND, tenant.0).next().is_some()
+}
+
 /// Whether definitions of a kind describe the groups of this cluster, and so belong in no backup.
 pub(crate) fn is_placement_kind(kind: &str) -> bool {
     [MOVE_KIND, ISOLATION_KIND, VISIT_KIND].contains(&kind)

@@ -78,7 +78,7 @@ impl Destination {
     pub(crate) fn record_gap(&mut self, database: &Database, tenant: TenantId, location: &str) {
         (self.gaps, self.last_gap_at) = (self.gaps + 1, Some(database.engine.clock().now_us()));
         Backups::of(database).gaps.fetch_add(1, Ordering::Relaxed);
-        tracing::warn!(%tenant, location, "the archive fell too far behind; it has a gap until its next base");
+        tracing::warn!(%tenant, location, "the archive has a gap until its next base: it fell too far behind, or the tenant has moved");
     }
 
     pub(crate) fn remove(snapshot: &TenantSnapshot, location: &str) -> Op {

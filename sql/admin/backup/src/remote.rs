@@ -74,7 +74,8 @@ pub(crate) async fn run_at_home(
     let transient = [SqlState::CANNOT_CONNECT_NOW, SqlState::ADMIN_SHUTDOWN, SqlState::CONNECTION_FAILURE];
     let deadline = Instant::now() + SEARCH_TIMEOUT;
     loop {
-        let result = match database.engine.homes().get(tenant.group).leader {
+        let group = database.engine.group(tenant.id).unwrap_or(tenant.group);
+        let result = match database.engine.homes().get(group).leader {
             Some(home) => run_on_node(database, home, task.clone(), progress).await,
             None => Err(no_majority()),
         };

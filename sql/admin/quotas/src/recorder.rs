@@ -10,6 +10,7 @@ use sightline_context::database::Database;
 use sightline_macros::boxed;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::cluster::{DEFINITIONS_LEVEL, no_majority};
+use sightline_storage::moves::is_in_transit;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Result, SqlState};
 use sightline_types::ids::GroupId;
@@ -135,7 +136,7 @@ async fn save_all(quotas: &Quotas, group: Option<GroupId>) {
     let saves = Vec::from_iter(ledgers.into_iter().map(|ledger| save_tenant(quotas, ledger).boxed()));
     let results = stream::iter(saves).buffer_unordered(TENANTS_AT_ONCE).collect::<Vec<_>>().await;
     let mut errors = results.into_iter().filter_map(Result::err);
-    if let Some(error) = errors.find(|error| error.code() != SqlState::INVALID_CATALOG_NAME) {
+    if let Some(error) = errors.find(|error| error.code() != SqlState::INVALID_CATALOG_NAME && !is_in_transit(error)) {
         warn!(%error, "usage was not saved");
     }
 }

@@ -11,6 +11,7 @@ use sightline_storage::catalog::TenantDef;
 use sightline_storage::cluster::{
     ClusterStatus, GroupStatus, LEVEL, Members, NodeDef, NodeId, NodeStatus, Phase, ReplicaStatus, Tenure, all_groups,
 };
+use sightline_storage::moves::Move;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{GroupId, META_GROUP, TenantId};
 use tokio::time::{Instant, sleep};
@@ -51,6 +52,12 @@ impl Database {
     /// The group of the database with this name, as this node knows it.
     pub fn home_group(&self, database_name: &str) -> Option<GroupId> {
         find_tenant(&self.engine.meta(), database_name).map(|tenant| tenant.group)
+    }
+
+    /// Whether the database with this name is being moved to another group, as this node knows it.
+    pub fn is_moving(&self, database_name: &str) -> bool {
+        let meta = self.engine.meta();
+        find_tenant(&meta, database_name).is_some_and(|tenant| Move::find(&meta, tenant.id).is_some())
     }
 
     /// The tenure in which new work of a group starts.
@@ -99,10 +106,11 @@ impl Database {
         self.engine.snapshot(tenant.id).map(drop).map_err(starting)
     }
 
-    /// Whether an error comes from a failover or handover rather than from the work that it stopped.
+    /// Whether an error comes from a failover, handover or move rather than from the work that it stopped.
     pub fn is_interruption(&self, tenure: &Tenure, error: &Error) -> bool {
         let code = error.code();
-        let is_draining = || self.engine.homes().open_tenure(tenure.group).is_none();
+        let homes = self.engine.homes();
+        let is_draining = || homes.open_tenure(tenure.group).is_none() || homes.has_departure(tenure.group);
         self.engine.is_clustered()
             && (tenure.closed.is_cancelled()
                 || code == SqlState::CANNOT_CONNECT_NOW

@@ -147,7 +147,8 @@ impl Database {
         let transient = [SqlState::CANNOT_CONNECT_NOW, SqlState::ADMIN_SHUTDOWN, SqlState::CONNECTION_FAILURE];
         let agreement = self.engine.agreement().ok_or_else(no_majority)?;
         while Instant::now() < deadline {
-            if let Some(home) = self.engine.homes().get(tenant.group).leader {
+            let group = self.engine.group(tenant.id).unwrap_or(tenant.group);
+            if let Some(home) = self.engine.homes().get(group).leader {
                 match agreement.call(home, SERVICE, request.clone()).await {
                     Err(error) if transient.contains(&error.code()) => {}
                     response => return decode(&response?),

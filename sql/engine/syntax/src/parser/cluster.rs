@@ -39,8 +39,10 @@ pub(super) fn parse_statement(p: &mut Parser) -> Result<Body, ParserError> {
 }
 
 fn parse_database(p: &mut Parser) -> Result<String, ParserError> {
-    expect(p, "DATABASE")?;
-    name(p)
+    match one_of(p, &["DATABASE", "TENANT"]) {
+        Some(_) => name(p),
+        None => p.expected("DATABASE", p.peek_token()),
+    }
 }
 
 fn parse_node(p: &mut Parser) -> Result<u64, ParserError> {
