@@ -145,6 +145,19 @@ class Moves(MoveTest):
         cluster.run_once("DROP DATABASE acme WITH (FORCE)")
         wait_until(lambda: not any(key.startswith(prefix) for key in self.bucket.objects.copy()), "an empty folder")
 
+    def test_long_lists_and_large_parts_arrive_whole(self):
+        """Both take several calls, and an encrypted store has another order of keys."""
+        cluster = self.start_cluster(encryption="true")
+        self.run_all(ADD.format(150_000), "OPTIMIZE TABLE t", "DELETE FROM t WHERE id % 11 = 0", ADD.format(40_000))
+        for number in range(4):
+            self.run_all(f"CREATE TABLE hot{number} (note text)")
+            self.run_all(*[f"INSERT INTO hot{number} SELECT md5(n::text) FROM generate_series(1, 1000) n"] * 12)
+        self.digest = cluster.run(DIGEST, "acme")
+        self.move(self.choose_group())
+        self.check_tenant()
+        counts = [cluster.run(f"SELECT count(*) FROM hot{number}", "acme") for number in range(4)]
+        self.assertEqual(counts, ["12000"] * 4)
+
     def test_an_open_transaction_commits_and_a_login_waits(self):
         cluster = self.start_cluster()
         session = self.enterContext(cluster.home("acme").wire("acme"))
@@ -154,7 +167,9 @@ class Moves(MoveTest):
             moving = pool.submit(self.move, self.choose_group())
             with self.assertRaisesRegex(ServerError, "57P01"):
                 idle.receive()
-            logins = [pool.submit(cluster.run_once, "SELECT note FROM t WHERE id = -5", "acme", n) for n in cluster.nodes]
+            logins = [
+                pool.submit(cluster.run_once, "SELECT note FROM t WHERE id = -5", "acme", n) for n in cluster.nodes
+            ]
             session.run("COMMIT")
             moving.result()
             self.assertEqual([login.result() for login in logins], ["open"] * 3)
@@ -164,7 +179,7 @@ class Moves(MoveTest):
         cluster = self.start_cluster()
         self.run_all(
             "CREATE TABLE slow (n int)",
-            "CREATE SCHEDULE once MANUAL WITH (pause_after_failures = 1) DO INSERT INTO slow SELECT 1 FROM pg_sleep(13)",
+            "CREATE SCHEDULE once MANUAL DO INSERT INTO slow SELECT 1 FROM pg_sleep(13)",
             "EXECUTE SCHEDULE once",
         )
         runs = "SELECT status, attempt FROM sys.job_runs WHERE name = 'once'"

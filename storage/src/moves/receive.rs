@@ -66,8 +66,10 @@ impl Receiver {
     pub(super) async fn receive(&mut self) -> Result<()> {
         let Move { id, tenant, source, target, .. } = self.of;
         self.engine.wait_for_settlement(target, tenant).await;
-        // All of it, so that a tenant above the limit is refused before anything is copied.
-        let mut image = self.read_image(&FAMILIES, false).await?;
+        // More than the manifest, so that a tenant above the limit is refused before anything is copied. Most hot rows will be
+        // flushed.
+        let lasting = FAMILIES.into_iter().filter(|family| *family != Family::Hot).collect::<Vec<_>>();
+        let mut image = self.read_image(&lasting, false).await?;
         for _ in 0..ROUNDS_MAX {
             if self.copy_parts(&image, false).await? < CAUGHT_UP_BYTES {
                 break;
@@ -229,7 +231,7 @@ fn report_large_image() -> Error {
     let limit = IMAGE_BYTES_MAX >> 20;
     Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, format!("the database has more than {limit} MiB outside its parts"))
         .detail("That counts its definitions, recent rows, lists of parts and of deleted rows, and history.")
-        .hint("Run OPTIMIZE TABLE on its busy tables, or move the others away with ALTER CLUSTER ISOLATE DATABASE.")
+        .hint("ALTER CLUSTER ISOLATE DATABASE moves the others out of its group instead.")
 }
 
 fn report_long_transit() -> Error {
