@@ -1,23 +1,46 @@
-"""Distributed queries: two nodes with one core each, beside one node with one core.
+"""Two nodes with one core each, beside one node with one core. All have their parts in a bucket.
 
-`./dev bench fragments [SET]` runs the queries of `groups` (the default), `web`, `series` or `tpch`. Every node has one
-thread and is pinned to its core. The client is not pinned. All answers are compared with DuckDB's."""
+`./dev bench fragments [PART…]` runs these parts, by default `groups`:
+
+groups, web, series, tpch, funnel  the queries of that benchmark
+small   queries that read a few rows of a large table
+load    TPC-H's lineitem from the bucket, as CSV and as Parquet
+memory  a join that is too large for 1 GiB, on one node and on four
+
+The second node is a compute node. Every node has one thread and is pinned to a core; the client and the S3 server are not."""
 
 import importlib
 import os
 import shutil
 import statistics
+import subprocess
 import sys
-from contextlib import ExitStack
-from pathlib import Path
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import partial
 from typing import Any
 
 import engines
-from cluster import KEY, Cluster, Node, wait_for
-from common import Server, load
+import psycopg  # type: ignore[import-not-found]
+import tpch
+from bucket import Bucket
+from cluster import KEY, Cluster, Node, find_free_port, wait_for
+from common import CACHE, HERE, MEMORY_GIB, ROUNDS, SCALE, Server, load, peak_rss_mib, seconds
 
-SETS = ("groups", "web", "series", "tpch")
-SPEEDUP_GOAL = 1.6
+CORES = sorted(os.sched_getaffinity(0))
+QUERIES_LIMIT, LOAD_LIMIT, SMALL_LIMIT = 0.65, 0.6, 1.0
+SMALL_ROWS, SMALL_REPEATS = int(10_000_000 * SCALE), 200
+# No text is sent twice, so that no plan is reused. `i` is below 1,000.
+SMALL_QUERIES = {
+    "a row by its key": "SELECT * FROM events WHERE id = {i} * 997",
+    "groups of 10,000 rows": "SELECT shop, sum(price) FROM events WHERE id BETWEEN {i} AND {i} + 9999 GROUP BY 1",
+    "a join of 10,000 rows": """SELECT city, count(*) FROM events JOIN shops USING (shop)
+        WHERE id BETWEEN {i} AND {i} + 9999 GROUP BY 1""",
+    "the last rows": "SELECT * FROM events ORDER BY id DESC LIMIT 10 + {i} % 2",
+    "a small table": "SELECT count(*) + {i} FROM shops WHERE city <> ''",
+}
+JOINED_ROWS = int(16_000_000 * SCALE)
 
 
 class Client(engines.Sightline):
@@ -28,43 +51,152 @@ class Client(engines.Sightline):
         self.attach(server)
 
 
-def start_two_nodes(cluster: Cluster, directory: Path, cores: list[int]) -> Node:
-    """Returns the home node, once the other one has all parts."""
-    shutil.copyfile(directory / "secret.key", KEY)
-    home = cluster.enter_context(Node(1, None, source=directory, core=cores[0], THREADS="1"))
-    wait_for(home, "SELECT true")
-    cluster.enter_context(Node(2, home, core=cores[1], THREADS="1"))
-    wait_for(home, "SELECT count(*) = 2 FROM sys.nodes WHERE reachable AND missing_parts = 0 AND lag = 0")
-    return home
+@contextmanager
+def run_compute_node(number: int, home: Node, settings: dict[str, str]) -> Iterator[subprocess.Popen[bytes]]:
+    data = CACHE / f"compute-{number}-data"
+    peer = {"SECRET_KEY_FILE": str(KEY), "PEER_LISTEN": f"127.0.0.2:{find_free_port('127.0.0.2')}", "JOIN": home.peer}
+    environment = os.environ | {f"SIGHTLINE_{name}": value for name, value in (settings | peer).items()}
+    command = ["taskset", "--cpu-list", str(CORES[number % len(CORES)]), os.environ["SIGHTLINE_BINARY"], "serve"]
+    command += ["--compute", "--data-dir", str(data), "--http-listen", "127.0.0.1:0"]
+    shutil.rmtree(data, ignore_errors=True)
+    with (CACHE / f"compute-{number}.log").open("wb") as log:
+        process = subprocess.Popen(command, stdout=log, stderr=log, env=environment)
+    try:
+        yield process
+    finally:
+        process.kill()
+        process.wait()
+        shutil.rmtree(data, ignore_errors=True)
 
 
-def main() -> None:
-    name = sys.argv[1] if len(sys.argv) > 1 else SETS[0]
-    if name not in SETS:
-        raise SystemExit(f"bench: fragments has no set {name}; choose from {', '.join(SETS)}")
-    cores = sorted(os.sched_getaffinity(0))
-    if len(cores) < 2:
-        raise SystemExit("bench: fragments needs two cores")
+@contextmanager
+def run_sides(bucket: Bucket, nodes: int = 2, memory_gib: int = MEMORY_GIB) -> Iterator[tuple[Client, Client]]:
+    """A server without peers, and a cluster of one member with compute nodes."""
+    limits = {"THREADS": "1", "MEMORY_LIMIT": f"{memory_gib}GiB"}
+    alone, shared = (bucket.list_settings(prefix) | limits for prefix in ("alone", "shared"))
+    with Cluster() as running:
+        single = running.enter_context(Server(core=CORES[0], **alone))
+        home = running.enter_context(Node(1, None, core=CORES[0], **shared))
+        for number in range(1, nodes):
+            running.enter_context(run_compute_node(number, home, shared))
+        wait_for(home, f"SELECT count(*) = {nodes} FROM sys.nodes WHERE reachable")
+        yield Client("one node", single), Client(f"{nodes} nodes", home)
+
+
+def compare_sides(sides: tuple[Client, Client], name: str, measure: Callable[[Client], float]) -> float:
+    """The median of the rounds' ratios. `measure` returns seconds."""
+    ratios = []
+    for number in range(ROUNDS):
+        times = {side: measure(side) for side in (reversed(sides) if number % 2 else sides)}
+        print(f"{name}: " + ", ".join(f"{side.name} {times[side] * 1000:.2f} ms" for side in sides) + f"; {load()}")
+        ratios.append(times[sides[1]] / times[sides[0]])
+    return statistics.median(ratios)
+
+
+def run_queries(name: str, bucket: Bucket) -> None:
     dataset = importlib.import_module(name).generate_dataset()
     queries = engines.chosen(dataset.queries)
     with ExitStack() as running:
-        oracle = engines.start_peer("duckdb", dataset)
-        running.callback(oracle.stop)
-        directory = engines.Sightline.load_directory(dataset)
-        single = running.enter_context(Server(source=directory, core=cores[0], THREADS="1"))
-        home = start_two_nodes(running.enter_context(Cluster()), directory, cores)
-        one, two = Client("one node", single), Client("two nodes", home)
-        queries = engines.check([one, two, oracle], queries)
+        # DuckDB has no funnels, so there the single node is the oracle.
+        oracles = [] if name == "funnel" else [engines.start_peer("duckdb", dataset)]
+        for oracle in oracles:
+            running.callback(oracle.stop)
+        one, two = running.enter_context(run_sides(bucket))
+        files = {table: bucket.put_file(file, f"{table}.parquet") for table, file in dataset.tables.items()}
+        inserts = "".join(f"INSERT INTO {table} SELECT * FROM read_parquet('{url}');\n" for table, url in files.items())
+        for side in (one, two):
+            taken = seconds(partial(side.execute, dataset.schema + inserts + "VACUUM"))
+            print(f"{side.name}: loaded in {taken:.1f} s", flush=True)
+            side.tell_tiers()
+        if os.environ.get("SIGHTLINE_BENCH_EXPLAIN"):
+            engines.explain(two, queries)
+        queries = engines.check([two, one, *oracles], queries)
         rounds = engines.measure([one, two], queries)
-        print(f"\n{'ms':>8}{one.name:>12}{two.name:>12}{'speedup':>10}  distributed")
-        for number, query in queries.items():
+        print(f"\n{'ms':>8}{one.name:>12}{two.name:>12}{'ratio':>10}{'stages':>8}")
+        stages = {number: str(two.rows(f"EXPLAIN {query.text}")).count("StageExec") for number, query in queries.items()}
+        for number in queries:
             alone, shared = (statistics.median(times[side.name][number] for times in rounds) for side in (one, two))
-            distributed = "StageExec" in str(two.rows(f"EXPLAIN {query.text}"))
-            figures = f"{alone * 1000:12.1f}{shared * 1000:12.1f}{alone / shared:10.2f}"
-            print(f"{f'q{number}':>8}{figures}  {'yes' if distributed else 'no'}")
-    speedup = statistics.median(sum(times[one.name].values()) / sum(times[two.name].values()) for times in rounds)
-    print(load())
-    engines.verdict("of the speedup with two nodes", speedup, SPEEDUP_GOAL, at_least=True)
+            print(f"{f'q{number}':>8}{alone * 1000:12.1f}{shared * 1000:12.1f}{shared / alone:10.2f}{stages[number]:8}")
+    print(f"{sum(map(bool, stages.values()))} of {len(queries)} queries are distributed; {load()}")
+    ratio = statistics.median(sum(times[two.name].values()) / sum(times[one.name].values()) for times in rounds)
+    engines.verdict(f"of {name} to one node", ratio, QUERIES_LIMIT)
+
+
+def time_small_query(sql: str, side: Client) -> float:
+    texts = (f"/* {next(side.asked)} */ {sql.format(i=number)}" for number in range(SMALL_REPEATS))
+    return float(statistics.median(seconds(partial(side.rows, text)) for text in texts))
+
+
+def run_small(bucket: Bucket) -> None:
+    with run_sides(bucket) as sides:
+        for side in sides:
+            side.execute(f"""CREATE TABLE events (id bigint PRIMARY KEY, shop int, price float8);
+                INSERT INTO events SELECT n, n % 50, n % 997 FROM generate_series(1, {SMALL_ROWS}) AS g(n);
+                CREATE TABLE shops AS SELECT n AS shop, 'city ' || n % 7 AS city FROM generate_series(0, 49) AS g(n);
+                VACUUM""")
+        for name, sql in SMALL_QUERIES.items():
+            ratio = compare_sides(sides, name, partial(time_small_query, sql))
+            engines.verdict(f"of {name} to one node", ratio, SMALL_LIMIT)
+
+
+def time_load(sql: str, rows: int, side: Client) -> float:
+    side.execute("TRUNCATE lineitem")
+    start = time.perf_counter()
+    side.execute(sql)
+    taken = time.perf_counter() - start
+    if (found := side.rows("SELECT count(*) FROM lineitem")[0][0]) != rows:
+        raise SystemExit(f"bench: {side.name} loaded {found} of {rows} rows")
+    return taken
+
+
+def run_load(bucket: Bucket) -> None:
+    csv, parquet = (tpch.generate(form, "lineitem") / f"lineitem.{form}" for form in ("csv", "parquet"))
+    statements = {
+        "COPY of CSV": f"COPY lineitem FROM '{bucket.put_file(csv, csv.name)}' (FORMAT csv, HEADER)",
+        "INSERT of Parquet": f"INSERT INTO lineitem SELECT * FROM read_parquet('{bucket.put_file(parquet, parquet.name)}')",
+    }
+    with run_sides(bucket) as sides:
+        for side in sides:
+            side.execute((HERE / "tpch/schema.sql").read_text())
+        for name, sql in statements.items():
+            ratio = compare_sides(sides, name, partial(time_load, sql, engines.rows_in(parquet)))
+            engines.verdict(f"of {name} to one node", ratio, LOAD_LIMIT)
+
+
+def run_memory(bucket: Bucket) -> None:
+    """Each row has one partner, and neither table is in the order of the key."""
+    create = f"""CREATE TABLE {{}} AS SELECT n * {{}}::bigint % {JOINED_ROWS} AS k, md5(n::text) AS note
+        FROM generate_series(1, {JOINED_ROWS}) AS g(n);\n"""
+    join = "SELECT count(*), max(a.note || b.note) FROM a JOIN b USING (k)"
+    with run_sides(bucket, nodes=4, memory_gib=1) as sides:
+        for side in sides:
+            side.execute(create.format("a", 7919) + create.format("b", 104_729) + "SET temp_file_limit = 0")
+            start = time.perf_counter()
+            try:
+                outcome = f"{side.rows(join)[0][0]} of {JOINED_ROWS} rows"
+            except psycopg.Error as error:
+                outcome = f"{error.sqlstate} {error.diag.message_primary}"
+            figures = f"{time.perf_counter() - start:.1f} s, peak RSS of the home {peak_rss_mib(side.pid)} MiB"
+            print(f"{side.name}, without temporary files: {outcome}; {figures}", flush=True)
+
+
+PARTS: dict[str, Callable[[Bucket], None]] = {
+    **{name: partial(run_queries, name) for name in ("groups", "web", "series", "tpch", "funnel")},
+    "small": run_small,
+    "load": run_load,
+    "memory": run_memory,
+}
+
+
+def main() -> None:
+    names = sys.argv[1:] or ["groups"]
+    if unknown := [name for name in names if name not in PARTS]:
+        raise SystemExit(f"bench: fragments has no part {unknown[0]}; choose from {', '.join(PARTS)}")
+    if len(CORES) < 2:
+        raise SystemExit("bench: fragments needs two cores")
+    for name in names:
+        with Bucket() as bucket:
+            PARTS[name](bucket)
 
 
 if __name__ == "__main__":

@@ -46,7 +46,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'parts   statements on a table of 100,000 parts, beside one of 100, and a restart'
     echo 'load    1,000 connections and 1,000 statements a second for 10 minutes, then beyond capacity'
     echo 'neighbours the P95 of one tenant beside another with 200 heavy queries, and alone'
-    echo 'fragments distributed queries: two nodes with one core each, beside one node with one core'
+    echo 'fragments distributed queries: two nodes with one core each, beside one node with one core; or name the parts'
     echo 'backup  BACKUP and RESTORE of 10 GB, beside a plain copy'
     echo 'ingest  COPY in csv and durable INSERTs of 100 rows and of one, beside PostgreSQL 15'
     echo 'dml     upserts, updates and deletes by key, and scans after them, beside PostgreSQL 15 and DuckDB'

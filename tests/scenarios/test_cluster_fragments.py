@@ -329,7 +329,7 @@ class WorkerRules(FragmentRules):
 
     def test_a_join_that_is_too_large_for_one_node_fits_on_two(self):
         self.db.run("CREATE TABLE pairs AS SELECT n, md5(n::text) AS a FROM generate_series(1, 1100000) n")
-        sql = "SELECT count(*), max(x.a || y.a) FROM pairs x JOIN pairs y USING (n)"
+        sql = "SELECT count(*), max(x.a || y.a) FROM pairs x JOIN pairs y ON x.n = y.n + 1"
         alone, shared = self.connect("off"), self.connect("on")
         expected = alone.rows(sql)
         for db in (alone, shared):

@@ -6,8 +6,8 @@ use arrow::datatypes::SchemaRef;
 use datafusion::common::Result as PlanResult;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::datasource::{provider_as_source, source_as_provider};
-use datafusion::logical_expr::LogicalPlan;
 use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
+use datafusion::logical_expr::{LogicalPlan, TableScan};
 use futures::future::BoxFuture;
 use sightline_context::error::from_datafusion;
 use sightline_context::partition::is_in_tree;
@@ -20,6 +20,7 @@ use sightline_plan::distribute::{Source, find_files, weigh_files};
 use sightline_plan::execute::count_table_rows;
 use sightline_plan::interrupt::await_planning;
 use sightline_plan::runtime::CachedSessionState;
+use sightline_scan::table::Table;
 use sightline_storage::catalog::TableDef;
 use sightline_storage::cluster::NodeId;
 use sightline_storage::parts::Part;
@@ -36,12 +37,13 @@ use crate::protocol::{Open, Request, StageMessage, TableRows, describe_version};
 use crate::query_exec::DistributedQueryExec;
 use crate::runtime::link::TaskSummary;
 use crate::shares::{Share, divide_evenly, divide_in_order};
+use crate::slices::{Reading, Slice};
 use crate::stage::{Stage, find_table};
 use crate::statement::{OpenedFiles, describe_statement, plan_at_home};
 use crate::tables::{HOT_BYTES_MAX, assemble_table, describe_rows, replace_parts};
 use crate::task::plan_task;
 use crate::transport::FRAME_BYTES_MAX;
-use crate::{Fragments, Plan};
+use crate::{Fragments, Plan, hash_value};
 
 /// A smaller share is read in about the time that it takes to ask another node.
 const SHARE_ROWS_MIN: u64 = 500_000;
@@ -115,6 +117,7 @@ impl Query {
             nodes: count,
             is_forced,
             is_ordered,
+            avoids_exchanges: self.may_avoid_exchanges(),
             divides_files: false,
             functions: None,
         };
@@ -139,6 +142,12 @@ impl Query {
         let (attempt, mut plans) = layout.plan_stages(&stages, &functions, None).await?;
         plans.insert(0, self.create_operators(&root).await?);
         Ok(Some((attempt, plans)))
+    }
+
+    /// `force` is for testing the exchanges. The scripts that run under `regress` test them with every other query.
+    fn may_avoid_exchanges(&self) -> bool {
+        !self.source.is_forced
+            || (!Source::is_explained(&self.ctx) && hash_value(&self.source.statement.text).is_multiple_of(2))
     }
 
     /// The types of the query's rows.
@@ -275,25 +284,56 @@ impl Layout<'_> {
         if !stage.is_spread {
             return Ok((stage.plan.clone(), assignments));
         }
+        let mut readings = stage.readings.iter();
         let divided = stage.plan.clone().transform_up(|node| {
             let LogicalPlan::TableScan(mut scan) = node else { return Ok(Transformed::no(node)) };
+            let reading = readings.next().expect("each scan of a spread stage has a reading");
             if let Some((shares, own)) = find_files(&scan).map(|files| files.divide(self.nodes.len())) {
                 assignments.iter_mut().zip(shares).for_each(|(given, share)| given.files.push(share));
                 scan.source = provider_as_source(own);
                 return Ok(Transformed::yes(LogicalPlan::TableScan(scan)));
             }
             let table = find_table(&scan).expect("only tables and files are spread");
-            let parts = table.kept_parts(&self.query.state.state, &unnormalize_cols(scan.filters.iter().cloned()))?;
-            let (shares, own) = self.divide_table(table.snapshot(), parts).map_err(to_datafusion)?;
+            let slices = match reading {
+                Reading::Slices { key, cuts } => Slice::list(&scan, table.snapshot(), *key, cuts)?,
+                Reading::Shares | Reading::Whole => Vec::new(),
+            };
+            let workers = 0..self.nodes.len() - 1;
+            let (shares, own) = if matches!(reading, Reading::Shares) {
+                self.divide_table(table.snapshot(), self.find_parts(&scan, table, None)?).map_err(to_datafusion)?
+            } else {
+                let shares = workers.clone().map(|node| self.collect_rows(&scan, table, slices.get(node)));
+                let parts = self.find_parts(&scan, table, slices.last())?;
+                (shares.collect::<PlanResult<_>>()?, replace_parts((**table.snapshot()).clone(), parts))
+            };
             let sizes = shares.iter().map(Share::count_rows).chain([own.rows()]);
             assignments.iter_mut().zip(sizes).for_each(|(given, rows)| *given.rows.get_or_insert(0) += rows);
-            for (given, share) in assignments.iter_mut().zip(&shares) {
-                given.scans.push(describe_rows(table.snapshot(), share).map_err(to_datafusion)?);
+            for node in workers {
+                let rows = describe_rows(table.snapshot(), &shares[node], slices.get(node).copied());
+                assignments[node].scans.push(rows.map_err(to_datafusion)?);
             }
             scan.source = provider_as_source(table.with_snapshot(own));
-            Ok(Transformed::yes(LogicalPlan::TableScan(scan)))
+            Ok(Transformed::yes(match slices.last() {
+                Some(slice) => slice.restrict_scan(scan)?,
+                None => LogicalPlan::TableScan(scan),
+            }))
         });
         Ok((divided?.data, assignments))
+    }
+
+    /// The parts that may have rows of a scan, or of one slice of it.
+    fn find_parts(&self, scan: &TableScan, table: &Table, slice: Option<&Slice>) -> PlanResult<Vec<Arc<Part>>> {
+        let conditions = slice.map(|slice| slice.list_conditions(scan)).transpose()?.unwrap_or_default();
+        table.kept_parts(&self.query.state.state, &unnormalize_cols(scan.filters.iter().cloned().chain(conditions)))
+    }
+
+    /// What a worker needs to read a whole table, or one slice of it.
+    fn collect_rows(&self, scan: &TableScan, table: &Table, slice: Option<&Slice>) -> PlanResult<Share> {
+        let all = table.snapshot().hot().map_err(to_datafusion)?;
+        let hot = all.iter().map(|rows| slice.map_or_else(|| Ok(rows.clone()), |slice| slice.filter_rows(scan, rows)));
+        let mut hot = hot.collect::<PlanResult<Vec<_>>>()?;
+        hot.retain(|rows| rows.num_rows() > 0);
+        Ok(Share { parts: self.find_parts(scan, table, slice)?, hot })
     }
 
     /// Returns the workers' shares, and the rows that remain for the home.

@@ -21,6 +21,7 @@ mod query_exec;
 mod resume;
 mod runtime;
 mod shares;
+mod slices;
 mod stage;
 mod statement;
 mod tables;

@@ -25,10 +25,11 @@ use crate::codec::expr::Expression;
 use crate::codec::functions::Functions;
 use crate::codec::plan::{Columns, Node, PlanDecoder, encode_plan};
 use crate::load::{LoadMessage, PieceRequest};
+use crate::slices::Slice;
 use crate::stage::{Exchange, Stage, StageInput};
 
 /// Tells apart builds of one version whose messages differ.
-const REVISION: u32 = 3;
+const REVISION: u32 = 4;
 
 #[derive(prost::Oneof)]
 pub(crate) enum Request {
@@ -194,7 +195,8 @@ impl StageMessage {
             true if self.is_broadcast => Exchange::Broadcast,
             true => Exchange::Gather,
         };
-        let stage = Stage { plan, exchange, is_spread, is_partial: self.is_partial, rows: self.rows as usize, output };
+        let (is_partial, rows) = (self.is_partial, self.rows as usize);
+        let stage = Stage { plan, exchange, is_spread, readings: Vec::new(), is_partial, rows, output };
         Ok((stage, Arc::new(Schema::try_from(&self.schema)?)))
     }
 
@@ -407,6 +409,9 @@ pub(crate) struct TableRows {
     /// Batches in Arrow IPC.
     #[prost(bytes = "bytes", repeated, tag = "3")]
     pub hot: Vec<Bytes>,
+    /// Set if only some of these rows are read.
+    #[prost(message, optional, tag = "4")]
+    pub slice: Option<Slice>,
 }
 
 #[derive(Clone, Message)]

@@ -18,6 +18,7 @@ use sightline_plan::refine::rename_columns;
 use sightline_scan::table::Table;
 
 use crate::Plan;
+use crate::slices::Reading;
 
 /// Where the rows of a stage go.
 #[derive(Clone, Debug)]
@@ -36,6 +37,8 @@ pub(crate) struct Stage {
     pub exchange: Exchange,
     /// It runs on every node, on a share of each table. Otherwise it runs at the home, and may be any plan.
     pub is_spread: bool,
+    /// At the home, if it is spread: one for each scan, from left to right.
+    pub readings: Vec<Reading>,
     /// Its root is an aggregate. It sends partial states, and its reader merges them.
     pub is_partial: bool,
     /// The estimated number of rows that one reader gets.

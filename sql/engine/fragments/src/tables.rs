@@ -14,15 +14,17 @@ use sightline_types::ids::TableId;
 
 use crate::protocol::{PartRows, TableRows, decode_batch, encode_batch, invalid_message};
 use crate::shares::Share;
+use crate::slices::Slice;
 
 /// The most hot rows of one table that are sent with a request.
 pub(crate) const HOT_BYTES_MAX: u64 = 16 << 20;
 
-pub(crate) fn describe_rows(table: &TableSnapshot, share: &Share) -> Result<TableRows> {
+pub(crate) fn describe_rows(table: &TableSnapshot, share: &Share, slice: Option<Slice>) -> Result<TableRows> {
     Ok(TableRows {
         table: table.def.id.0,
         parts: share.parts.iter().map(|part| describe_part(part)).collect::<Result<_>>()?,
         hot: share.hot.iter().cloned().map(encode_batch).collect::<Result<_>>()?,
+        slice,
     })
 }
 

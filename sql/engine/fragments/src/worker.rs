@@ -25,7 +25,7 @@ use crate::codec::functions::Functions;
 use crate::codec::plan::PlanDecoder;
 use crate::load::serve_piece;
 use crate::maintenance::serve_compaction;
-use crate::protocol::{Fetch, Open, Request, Response, describe_version, encode_batch, invalid_message};
+use crate::protocol::{Fetch, Open, Request, Response, TableRows, describe_version, encode_batch, invalid_message};
 use crate::runtime::channel::Traffic;
 use crate::runtime::execution::{Execution, ExecutionGuard, report_end};
 use crate::statement::{OpenedFiles, join_statement, plan_on_worker};
@@ -150,7 +150,9 @@ async fn plan_tasks(
     functions: &Functions,
     state: &CachedSessionState,
 ) -> PlanResult<Vec<Task>> {
-    let restore = |rows| Ok(ctx.database.table(restore_table(&ctx.snapshot, rows)?, ctx.identity.tenant, &ctx.memory));
+    let restore = |rows: &TableRows| {
+        Ok((ctx.database.table(restore_table(&ctx.snapshot, rows)?, ctx.identity.tenant, &ctx.memory), rows.slice))
+    };
     let mut tables = open.scans.iter().map(restore).collect::<Result<Vec<_>>>().map_err(to_datafusion)?.into_iter();
     let (mut stages, mut tasks, mut files) = (Vec::new(), Vec::new(), files.into_iter().map(|(_, files)| files));
     let load = open.load.as_ref().map(|load| load.to_load(ctx).map(Arc::new)).transpose().map_err(to_datafusion)?;

@@ -21,6 +21,7 @@ use sightline_scan::table::Table;
 use super::expr::Expression;
 use super::functions::{Functions, find_visible_columns};
 use super::{join_qualifier, refuse, split_qualifier};
+use crate::slices::Slice;
 use crate::stage::{Stage, StageInput, find_extension, find_table, wrap_extension};
 
 /// One node of a plan. A plan is a list of them in post-order.
@@ -221,7 +222,7 @@ pub(crate) struct PlanDecoder<'a> {
     /// The stages that have been decoded.
     pub stages: &'a [Arc<Stage>],
     /// For each scan, from left to right.
-    pub tables: &'a mut dyn Iterator<Item = Arc<Table>>,
+    pub tables: &'a mut dyn Iterator<Item = (Arc<Table>, Option<Slice>)>,
     pub files: &'a mut dyn Iterator<Item = Arc<dyn TableProvider>>,
 }
 
@@ -242,11 +243,14 @@ impl PlanDecoder<'_> {
         let mut pop = || stack.pop().ok_or_else(damaged);
         Ok(match serde_json::from_str(&node.operator).map_err(|_| damaged())? {
             Operator::Scan { name, projection, is_protected } => {
-                let (name, table) = join_qualifier(&name).zip(self.tables.next()).ok_or_else(damaged)?;
+                let (name, (table, slice)) = join_qualifier(&name).zip(self.tables.next()).ok_or_else(damaged)?;
                 let source = provider_as_source(if is_protected { table.mark_protected() } else { table });
                 let mut scan = TableScanBuilder::new(name, source).build()?;
                 (scan.projection, scan.projected_schema, scan.filters) = (projection, schema, exprs);
-                LogicalPlan::TableScan(scan)
+                match slice {
+                    Some(slice) => slice.restrict_scan(scan)?,
+                    None => LogicalPlan::TableScan(scan),
+                }
             }
             Operator::Files { name, projection } => {
                 let (name, files) = join_qualifier(&name).zip(self.files.next()).ok_or_else(damaged)?;

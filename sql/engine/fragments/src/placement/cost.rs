@@ -15,6 +15,8 @@ pub(super) const QUERY: f64 = 3e6;
 const SCAN_ROW: f64 = 1.0;
 /// For each byte that a scan returns.
 const SCAN_BYTE: f64 = 0.05;
+/// For each byte that a node reads although another one does too. It takes room in both caches, or is decoded twice.
+const OVERLAP_BYTE: f64 = 0.2;
 /// For each row: a comparison or the like, the call of a function, and a pattern.
 const OPERATION: f64 = 0.3;
 const CALL: f64 = 3.0;
@@ -46,6 +48,20 @@ const INDEX_BYTES: f64 = 24.0;
 /// Finding the rows that pass the filters.
 pub(super) fn price_search(rows: f64, filters: &[Expr]) -> f64 {
     rows * (SCAN_ROW + price_expressions(filters))
+}
+
+/// Testing rows for the range of a slice.
+pub(super) fn price_slicing(rows: f64) -> f64 {
+    rows * OPERATION
+}
+
+pub(super) fn price_overlap(rows: f64, width: f64) -> f64 {
+    rows * width * OVERLAP_BYTE
+}
+
+/// The home encodes them before any node starts.
+pub(super) fn price_hot_rows(bytes: f64) -> f64 {
+    2.0 * bytes * NETWORK_BYTE
 }
 
 pub(super) fn price_files(bytes: u64) -> f64 {

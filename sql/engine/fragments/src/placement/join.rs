@@ -1,4 +1,4 @@
-//! Spreads a join: one input is broadcast, or both are shuffled by their keys.
+//! Spreads a join: every node gets all of one input, or both are shuffled or sliced by their keys.
 
 use std::sync::Arc;
 
@@ -9,6 +9,7 @@ use sightline_optimizer::{NodeSize, SizeHint};
 
 use super::cost::{estimate_index_bytes, price_join, strip_aliases};
 use super::keys::{find_hashable_type, match_keys};
+use super::slicing::align_slices;
 use super::{Candidate, Candidates, Placer, combine, find_cheapest};
 use crate::codec::plan::check_columns;
 use crate::stage::{Exchange, find_extension, wrap_extension};
@@ -32,21 +33,24 @@ impl Placer<'_> {
         let (nodes, mut found) = (self.nodes as f64, Vec::new());
         let rows = [size.inputs[0].rows, size.inputs[1].rows];
         for (kept, sent) in [(0, 1), (1, 0)] {
-            let Some(spread) = inputs[kept].spread.clone().filter(|_| can_split(join.join_type, kept)) else {
-                continue;
-            };
-            if 2.0 * estimate_index_bytes(rows[sent], &size.inputs[sent]) > self.find_index_limit() {
+            if !can_split(join.join_type, kept) || inputs[kept].spread.is_none() {
                 continue;
             }
-            let sends =
-                inputs[sent].list().map(|input| self.send_input(input, Exchange::Broadcast, &size.inputs[sent]));
-            let mut sides = vec![self.divide_hint(spread)];
-            sides.insert(sent, find_cheapest(sends).expect("there is a candidate at the home"));
+            let fits = 2.0 * estimate_index_bytes(rows[sent], &size.inputs[sent]) <= self.find_index_limit();
+            let sends = inputs[sent].list().filter(|_| fits);
+            let sends = sends.map(|input| self.send_input(input, Exchange::Broadcast, &size.inputs[sent]));
+            let repeated = inputs[sent].whole.clone().map(|whole| Candidate { is_spread: true, ..whole });
             let mut local_rows = rows;
             local_rows[kept] /= nodes;
-            found.push(self.combine_join(node, join, size, sides, local_rows)?);
+            for complete in find_cheapest(sends).into_iter().chain(repeated) {
+                for spread in inputs[kept].list_spread() {
+                    let mut sides = vec![self.divide_hint(spread.clone())];
+                    sides.insert(sent, complete.clone());
+                    found.push(self.combine_join(node, join, size, sides, local_rows)?);
+                }
+            }
         }
-        for sides in self.shuffle_inputs(join, size, inputs) {
+        for sides in self.shuffle_inputs(join, size, inputs).into_iter().chain(align_slices(join, size, inputs)) {
             let sides = sides.into_iter().map(|side| self.divide_hint(side)).collect();
             found.push(self.combine_join(node, join, size, sides, rows.map(|rows| rows / nodes))?);
         }
@@ -69,7 +73,7 @@ impl Placer<'_> {
     }
 
     /// `rows` are those of each side on one node.
-    fn combine_join(
+    pub(super) fn combine_join(
         &self,
         node: &LogicalPlan,
         join: &Join,
@@ -167,7 +171,7 @@ fn is_sorted(mut input: &LogicalPlan) -> bool {
 }
 
 /// Whether each output row derives from exactly one row of this side, whatever its other rows are.
-fn can_split(kind: JoinType, side: usize) -> bool {
+pub(super) fn can_split(kind: JoinType, side: usize) -> bool {
     match kind {
         JoinType::Inner => true,
         JoinType::Left | JoinType::LeftSemi | JoinType::LeftAnti | JoinType::LeftMark => side == 0,

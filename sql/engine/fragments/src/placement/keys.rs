@@ -12,7 +12,8 @@ use crate::stage::Exchange;
 impl Placer<'_> {
     /// Brings the rows with equal values of `keys` to one node. None if no key can be hashed.
     pub(super) fn colocate(&self, input: Candidate, keys: &[Expr], size: &NodeSize) -> Option<Candidate> {
-        if match_keys(&input, keys).is_some() {
+        let is_sliced = input.sliced_by.iter().any(|&column| find_key(keys, input.plan.schema(), column).is_some());
+        if is_sliced || match_keys(&input, keys).is_some() {
             return Some(input);
         }
         let keys = keys.iter().filter(|key| find_hashable_type(key, input.plan.schema()).is_some());
@@ -56,6 +57,6 @@ fn find_key(keys: &[Expr], schema: &DFSchema, wanted: usize) -> Option<usize> {
     keys.iter().position(|key| find_position(key, schema) == Some(wanted))
 }
 
-fn find_position(key: &Expr, schema: &DFSchema) -> Option<usize> {
+pub(super) fn find_position(key: &Expr, schema: &DFSchema) -> Option<usize> {
     schema.maybe_index_of_column(find_column(key)?)
 }

@@ -3,31 +3,36 @@
 //! From the leaves up, each node gets two candidates: the cheapest plan whose rows are all at the home, and the cheapest whose
 //! rows are spread over the nodes, each row on exactly one. An exchange turns one kind into the other, and ends a stage.
 //!
+//! Two more kinds save exchanges: for each key that a later operator needs, the cheapest plan whose tables are read in
+//! [slices](crate::slices) of that key; and the plan by which every node computes all rows itself.
+//!
 //! Only a join spreads rows again that were at the home, and none of a sorted subquery, whose order must reach its reader.
 
 mod aggregate;
 mod cost;
 mod join;
 mod keys;
+mod scan;
+mod slicing;
 
 use std::sync::Arc;
 
 use datafusion::common::Result;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::execution::session_state::SessionState;
-use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
-use datafusion::logical_expr::{Expr, FetchType, Limit, LogicalPlan, SkipType, TableScan, Window};
+use datafusion::logical_expr::{Expr, FetchType, Limit, LogicalPlan, SkipType, Window};
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
-use sightline_optimizer::{NodeSize, estimate_sizes, rewrite_shared_queries};
+use sightline_optimizer::{NodeSize, SizeHint, estimate_sizes, rewrite_shared_queries};
 use sightline_passes::walk::Walk;
-use sightline_plan::distribute::find_files;
+use sightline_plan::protect::barrier::Barrier;
 use sightline_storage::snapshot::TenantSnapshot;
 
-use self::cost::{QUERY, STAGE, price_exchange, price_files, price_node, price_search, price_write, strip_aliases};
+use self::cost::{QUERY, STAGE, price_exchange, price_node, price_write, strip_aliases};
 use crate::codec::functions::Functions;
 use crate::codec::plan::{build_limit, check_node};
-use crate::stage::{Exchange, Stage, StageInput, find_table};
+use crate::slices::Reading;
+use crate::stage::{Exchange, Stage, StageInput, find_extension};
 
 /// Deeper nodes stay at the home, which bounds the recursion here and in the codec.
 const DEPTH_MAX: usize = 64;
@@ -39,8 +44,6 @@ const GAIN_MIN: f64 = 0.85;
 const FORCED_PENALTY: f64 = 1e12;
 /// Fewer rows go through the log, and each node would write a tiny part.
 const WRITTEN_ROWS_MIN: f64 = 128.0 * 1024.0;
-/// Zone maps are not consulted for a smaller table.
-const PRUNED_ROWS_MIN: u64 = 100_000;
 
 /// One way to compute a node.
 #[derive(Clone)]
@@ -55,6 +58,10 @@ struct Candidate {
     is_spread: bool,
     /// If not empty, the positions of the columns by which its rows were shuffled.
     keys: Vec<usize>,
+    /// For each scan above the last exchanges, unless it runs at the home.
+    readings: Vec<Reading>,
+    /// The positions of the columns that each tell the node of a row. If there are any, all of its slices have the same cuts.
+    sliced_by: Vec<usize>,
 }
 
 struct Candidates {
@@ -62,11 +69,19 @@ struct Candidates {
     /// Also at the home, but with no exchange above the scan that a join could filter.
     direct: Candidate,
     spread: Option<Candidate>,
+    /// Other spread ones, each sliced by other columns.
+    sliced: Vec<Candidate>,
+    /// Returns all rows on whichever node runs it, without an exchange.
+    whole: Option<Candidate>,
 }
 
 impl Candidates {
     fn list(&self) -> impl Iterator<Item = &Candidate> {
         self.spread.iter().chain([&self.home])
+    }
+
+    fn list_spread(&self) -> impl Iterator<Item = &Candidate> {
+        self.spread.iter().chain(&self.sliced)
     }
 }
 
@@ -94,6 +109,8 @@ pub(crate) struct Placer<'a> {
     pub is_forced: bool,
     /// Rows must come out as on one node, as far as that is possible.
     pub is_ordered: bool,
+    /// Whether tables may be read in slices, or whole on every node.
+    pub avoids_exchanges: bool,
     /// Files are divided only if the nodes also write the rows. Gathered rows would lose the order of the files.
     pub divides_files: bool,
     /// None to assume that all expressions can be sent.
@@ -122,11 +139,12 @@ impl Placer<'_> {
             Ok(placed.plan)
         })?;
         let size = estimate_sizes(self.ctx, self.state, &plan, DEPTH_MAX);
-        let Some(spread) = Placer { divides_files: true, ..*self }.place_node(&plan, &size, DEPTH_MAX)?.spread else {
+        let Some(spread) = Placer { divides_files: true, ..*self }.place_node(&plan, &size, &[], DEPTH_MAX)?.spread
+        else {
             return Ok(None);
         };
         let written = self.add_exchange(spread, Exchange::Gather, Traffic { rows: 0.0, ..(&size).into() });
-        let (gathered, writing) = (self.place_node(&plan, &size, DEPTH_MAX)?.home, price_write(&size));
+        let (gathered, writing) = (self.place_node(&plan, &size, &[], DEPTH_MAX)?.home, price_write(&size));
         let gains = written.cost + writing / (self.nodes as f64) < (gathered.cost + writing) * GAIN_MIN;
         stages.extend(written.stages);
         Ok((stages.len() <= STAGES_MAX && (self.is_forced || (gains && size.rows >= WRITTEN_ROWS_MIN)))
@@ -134,25 +152,27 @@ impl Placer<'_> {
     }
 
     fn place_query(&self, plan: &LogicalPlan, depth: usize) -> Result<Candidate> {
-        Ok(self.place_node(plan, &estimate_sizes(self.ctx, self.state, plan, depth), depth)?.home)
+        Ok(self.place_node(plan, &estimate_sizes(self.ctx, self.state, plan, depth), &[], depth)?.home)
     }
 
-    fn place_node(&self, node: &LogicalPlan, size: &NodeSize, depth: usize) -> Result<Candidates> {
+    /// `wanted` are the positions of the columns that later operators join or group by.
+    fn place_node(&self, node: &LogicalPlan, size: &NodeSize, wanted: &[usize], depth: usize) -> Result<Candidates> {
         self.ctx.limits.check().map_err(to_datafusion)?;
         if depth == 0 || self.stays_home(node)? {
-            let home = start_candidate(node, 0.0, None, false);
-            return Ok(Candidates { direct: home.clone(), home, spread: None });
+            let home = start_candidate(node, 0.0, None);
+            return Ok(Candidates { direct: home.clone(), home, spread: None, sliced: Vec::new(), whole: None });
         }
         let work = price_node(node, size);
-        let inputs = node.inputs().into_iter().zip(&size.inputs);
-        let inputs = inputs.map(|(input, size)| self.place_node(input, size, depth - 1)).collect::<Result<Vec<_>>>()?;
+        let inputs = node.inputs().into_iter().zip(&size.inputs).zip(slicing::list_wanted_keys(node, wanted));
+        let inputs = inputs.map(|((input, size), wanted)| self.place_node(input, size, &wanted, depth - 1));
+        let inputs = inputs.collect::<Result<Vec<_>>>()?;
         let (own, subqueries) = self.place_subqueries(node, depth - 1)?;
-        let mut others = Vec::new();
+        let (mut others, mut whole) = (Vec::new(), self.repeat_node(node, size, &inputs, work)?);
         let mut at_home = match node {
             LogicalPlan::TableScan(scan) => {
-                let (home, spread) = self.place_scan(node, scan, work)?;
-                others.extend(spread);
-                [home.clone(), home]
+                let scans = self.place_scan(node, scan, size, wanted)?;
+                (others, whole) = (scans.spread, scans.whole);
+                [scans.home.clone(), scans.home]
             }
             LogicalPlan::Join(join) => self.join_at_home(&own, join, size, &inputs)?,
             _ => [
@@ -169,12 +189,35 @@ impl Placer<'_> {
         }
         // Those that end at the home have a gather already.
         let (spread, gathered): (Vec<_>, Vec<_>) = others.into_iter().partition(|other| other.is_spread);
-        let ([direct, home], spread) = (at_home, find_cheapest(spread));
-        let whole = spread.clone().map(|spread| self.add_exchange(spread, Exchange::Gather, size.into()));
-        let best = find_cheapest(gathered.into_iter().chain(whole).chain([home]));
+        let ([direct, home], (spread, sliced)) = (at_home, slicing::choose_spread(spread, wanted));
+        let collected = spread.clone().map(|spread| self.add_exchange(spread, Exchange::Gather, size.into()));
+        let best = find_cheapest(gathered.into_iter().chain(collected).chain([home]));
         let share_max = if self.is_forced { 1.0 } else { GAIN_MIN };
         let home = best.filter(|best| best.cost < direct.cost * share_max).unwrap_or_else(|| direct.clone());
-        Ok(Candidates { home, direct, spread })
+        Ok(Candidates { home, direct, spread, sliced, whole })
+    }
+
+    /// Runs a node on the whole of its inputs on every node, if they would all get the same rows from it.
+    fn repeat_node(
+        &self,
+        node: &LogicalPlan,
+        size: &NodeSize,
+        inputs: &[Candidates],
+        work: f64,
+    ) -> Result<Option<Candidate>> {
+        let is_repeatable = match node {
+            LogicalPlan::Extension(_) => Barrier::of(node).is_some() || find_extension::<SizeHint>(node).is_some(),
+            LogicalPlan::Filter(_) | LogicalPlan::Projection(_) | LogicalPlan::SubqueryAlias(_) => true,
+            _ => matches!(node, LogicalPlan::Join(_)),
+        };
+        let whole = inputs.iter().map(|input| input.whole.clone()).collect::<Option<Vec<_>>>();
+        let Some(whole) = whole.filter(|_| is_repeatable && self.is_portable(node)) else { return Ok(None) };
+        Ok(Some(match node {
+            LogicalPlan::Join(join) => {
+                self.combine_join(node, join, size, whole, [0, 1].map(|n| size.inputs[n].rows))?
+            }
+            _ => combine(node, whole, work, false)?,
+        }))
     }
 
     /// Whether nothing below a node is distributed.
@@ -192,33 +235,6 @@ impl Placer<'_> {
             LogicalPlan::Aggregate(aggregate) => aggregate::is_answered_by_statistics(aggregate),
             _ => false,
         })
-    }
-
-    /// Returns the scan at the home, and the spread one. `work` is the cost of returning its rows.
-    fn place_scan(&self, node: &LogicalPlan, scan: &TableScan, work: f64) -> Result<(Candidate, Option<Candidate>)> {
-        if let Some(files) = find_files(scan) {
-            let (cost, nodes) = (price_files(files.count_bytes()) + work, self.nodes.min(files.count()) as f64);
-            let can_spread = self.divides_files && scan.fetch.is_none() && self.is_portable(node);
-            let spread = can_spread.then(|| start_candidate(node, cost / nodes, None, true));
-            return Ok((start_candidate(node, cost, None, false), spread));
-        }
-        let Some(table) = find_table(scan) else { return Ok((start_candidate(node, work, None, false), None)) };
-        let snapshot = table.snapshot();
-        let rows = match snapshot.rows() {
-            rows if self.is_forced || rows < PRUNED_ROWS_MIN => rows,
-            _ => table.rows_left(self.state, &unnormalize_cols(scan.filters.iter().cloned()))?,
-        };
-        let is_known = self.committed.tables.get(&snapshot.def.id).is_some_and(|known| known.def == snapshot.def);
-        let has_hidden_columns = scan.source.schema().fields().len() > snapshot.def.columns.len();
-        let can_spread = is_known && !has_hidden_columns && scan.fetch.is_none() && self.is_portable(node);
-        // Hot rows stay at the home.
-        let hot = if self.is_forced { 0.0 } else { snapshot.hot_rows() as f64 / rows.max(1) as f64 };
-        let (share, cost) = (hot.max(1.0 / self.nodes as f64), price_search(rows as f64, &scan.filters) + work);
-        let spread = start_candidate(node, cost * share, Some(work * share), true);
-        Ok((
-            start_candidate(node, cost, Some(work), false),
-            (can_spread && rows > 0 && share < GAIN_MIN).then_some(spread),
-        ))
     }
 
     /// Each subquery that is left runs once, and is a query of its own. Returns the node that reads them, and their stages.
@@ -252,12 +268,16 @@ impl Placer<'_> {
             _ if !self.is_portable(node) => None,
             (LogicalPlan::Join(join), _) => return self.spread_join(node, join, size, inputs),
             (_, None) => None,
-            (LogicalPlan::Aggregate(aggregate), Some(mut spread)) => {
-                return self.spread_aggregate(node, aggregate, size, spread.remove(0));
+            (LogicalPlan::Aggregate(aggregate), Some(_)) => {
+                let found =
+                    inputs[0].list_spread().map(|input| self.spread_aggregate(node, aggregate, size, input.clone()));
+                return Ok(found.collect::<Result<Vec<_>>>()?.concat());
             }
-            (LogicalPlan::Window(window), Some(mut spread)) => {
-                let input = self.colocate(spread.remove(0), &list_partition_keys(window), &size.inputs[0]);
-                input.map(|input| combine_streaming(node, input, share)).transpose()?
+            (LogicalPlan::Window(window), Some(_)) => {
+                let keys = list_partition_keys(window);
+                let found =
+                    inputs[0].list_spread().filter_map(|input| self.colocate(input.clone(), &keys, &size.inputs[0]));
+                return found.map(|input| combine_streaming(node, input, share)).collect();
             }
             (LogicalPlan::Sort(_), Some(spread)) => {
                 Some(self.gather_first(node, combine(node, spread, share, true)?, size)?)
@@ -265,7 +285,9 @@ impl Placer<'_> {
             // The rows of its inputs would alternate.
             (LogicalPlan::Union(_), _) if self.is_ordered => None,
             (LogicalPlan::Union(_), Some(spread)) => Some(combine(node, spread, share, true)?),
-            (_, Some(mut spread)) => Some(combine_streaming(node, spread.remove(0), share)?),
+            (_, Some(_)) => {
+                return inputs[0].list_spread().map(|input| combine_streaming(node, input.clone(), share)).collect();
+            }
         };
         Ok(Vec::from_iter(found))
     }
@@ -294,7 +316,7 @@ impl Placer<'_> {
 
     /// Ends a stage, and returns the leaf that reads it.
     fn add_exchange(&self, input: Candidate, exchange: Exchange, traffic: Traffic) -> Candidate {
-        let Candidate { plan, mut cost, mut stages, is_spread, .. } = input;
+        let Candidate { plan, mut cost, mut stages, is_spread, readings, .. } = input;
         let nodes = self.nodes as f64;
         cost += price_exchange(&exchange, is_spread, traffic.rows, traffic.width, nodes);
         let is_gathered = matches!(exchange, Exchange::Gather);
@@ -307,8 +329,8 @@ impl Placer<'_> {
         let output = StageInput::new(plan.schema().clone());
         let leaf = output.to_plan();
         let (is_partial, rows) = (traffic.is_partial, rows as usize);
-        stages.push(Arc::new(Stage { plan, exchange, is_spread, is_partial, rows, output }));
-        Candidate { plan: leaf, cost, filterable: None, stages, is_spread: !is_gathered, keys }
+        stages.push(Arc::new(Stage { plan, exchange, is_spread, readings, is_partial, rows, output }));
+        Candidate { stages, is_spread: !is_gathered, keys, ..start_candidate(&leaf, cost, None) }
     }
 
     fn is_portable(&self, node: &LogicalPlan) -> bool {
@@ -317,8 +339,18 @@ impl Placer<'_> {
     }
 }
 
-fn start_candidate(leaf: &LogicalPlan, cost: f64, filterable: Option<f64>, is_spread: bool) -> Candidate {
-    Candidate { plan: leaf.clone(), cost, filterable, stages: Vec::new(), is_spread, keys: Vec::new() }
+/// A plan that runs at the home.
+fn start_candidate(plan: &LogicalPlan, cost: f64, filterable: Option<f64>) -> Candidate {
+    Candidate {
+        plan: plan.clone(),
+        cost,
+        filterable,
+        stages: Vec::new(),
+        is_spread: false,
+        keys: Vec::new(),
+        readings: Vec::new(),
+        sliced_by: Vec::new(),
+    }
 }
 
 /// A node on top of these inputs.
@@ -327,6 +359,8 @@ fn combine(node: &LogicalPlan, inputs: Vec<Candidate>, work: f64, is_spread: boo
     let stages = inputs.iter().flat_map(|input| input.stages.iter().cloned()).collect();
     let passes_filters = !matches!(node, LogicalPlan::Limit(_) | LogicalPlan::Sort(_) | LogicalPlan::Window(_));
     let filterable = inputs.iter().map(|input| input.filterable).chain([passes_filters.then_some(work)]).sum();
+    let readings = inputs.iter().flat_map(|input| input.readings.iter().cloned()).collect();
+    let sliced_by = slicing::follow_slices(node, &inputs);
     let mut inputs = inputs.into_iter();
     let replace =
         |_| Ok(Transformed::new(inputs.next().expect("one for each input").plan, true, TreeNodeRecursion::Continue));
@@ -337,6 +371,8 @@ fn combine(node: &LogicalPlan, inputs: Vec<Candidate>, work: f64, is_spread: boo
         stages,
         is_spread,
         keys: Vec::new(),
+        readings,
+        sliced_by,
     })
 }
 

@@ -3,6 +3,7 @@
 //! A column only records where it comes from. Its sample is read when a join, a grouping or a filter asks for it.
 
 pub(crate) mod distribution;
+pub(crate) mod ranges;
 mod read;
 pub(crate) mod samples;
 mod table;

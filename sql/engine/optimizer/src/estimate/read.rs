@@ -27,7 +27,7 @@ use sightline_storage::table::memory::compacted;
 use sightline_storage::table::shredding;
 use sightline_storage::table::stored::{converted, missing_value};
 
-const WINDOWS: usize = 32;
+pub(super) const WINDOWS: usize = 32;
 const WINDOW_ROWS: usize = 4096;
 /// The approximate number of rows that are stored.
 const SAMPLE_ROWS: usize = 8192;

@@ -29,6 +29,8 @@ use super::{Estimate, Evidence, guess_selectivity};
 const PRUNED_SHARE: f64 = 0.05;
 /// Zone maps are only consulted for tables with more rows, whose samples have gaps.
 const PRUNED_ROWS_MIN: f64 = 200_000.0;
+/// The quantiles of fewer values are too rough to divide work by.
+const PASSED_VALUES_MIN: usize = 256;
 
 /// A table under the filters of one scan.
 pub(super) struct FilteredTable<'a> {
@@ -84,12 +86,23 @@ impl<'a> FilteredTable<'a> {
         *self.distributions.borrow_mut().entry(position).or_insert_with(describe)
     }
 
+    /// A sample of the column at `position` in the rows that pass, or in all rows if too few of the sample do.
+    pub(super) fn find_values(&self, position: usize) -> Option<ArrayRef> {
+        let sample = find_sample(self.ctx, &self.table, position)?;
+        let passed = self.filter_sample(&sample).filter(|passed| passed.len() >= PASSED_VALUES_MIN);
+        Some(passed.unwrap_or_else(|| sample.values.clone()))
+    }
+
+    fn filter_sample(&self, sample: &Sample) -> Option<ArrayRef> {
+        let (matches, _) = self.matches.as_ref().filter(|(_, layout)| *layout == sample.layout)?;
+        filter(&sample.values, matches).ok()
+    }
+
     fn describe_sample(&self, sample: &Sample) -> Distribution {
         if self.evidence == Evidence::Counts {
             return Distribution::unique(sample.distinct);
         }
-        let matches = self.matches.as_ref().filter(|(_, layout)| *layout == sample.layout);
-        let passed = matches.and_then(|(matches, _)| filter(&sample.values, matches).ok());
+        let passed = self.filter_sample(sample);
         let values = passed.as_ref().unwrap_or(&sample.values);
         let distinct = passed.as_ref().and_then(|passed| estimate_distinct(passed, self.rows));
         let after = passed.as_ref().and_then(Quantiles::of_array);
