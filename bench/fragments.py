@@ -7,7 +7,8 @@ small   queries that read a few rows of a large table
 load    TPC-H's lineitem from the bucket, as CSV and as Parquet
 memory  a join that is too large for 1 GiB, on one node and on four
 
-The second node is a compute node. Every node has one thread and is pinned to a core; the client and the S3 server are not."""
+The second node is a compute node. Every node has one thread and is pinned to a core.
+The client and the S3 server are not pinned."""
 
 import importlib
 import os
@@ -113,7 +114,7 @@ def run_queries(name: str, bucket: Bucket) -> None:
         queries = engines.check([two, one, *oracles], queries)
         rounds = engines.measure([one, two], queries)
         print(f"\n{'ms':>8}{one.name:>12}{two.name:>12}{'ratio':>10}{'stages':>8}")
-        stages = {number: str(two.rows(f"EXPLAIN {query.text}")).count("StageExec") for number, query in queries.items()}
+        stages = {n: str(two.rows(f"EXPLAIN {query.text}")).count("StageExec") for n, query in queries.items()}
         for number in queries:
             alone, shared = (statistics.median(times[side.name][number] for times in rounds) for side in (one, two))
             print(f"{f'q{number}':>8}{alone * 1000:12.1f}{shared * 1000:12.1f}{shared / alone:10.2f}{stages[number]:8}")
@@ -151,9 +152,10 @@ def time_load(sql: str, rows: int, side: Client) -> float:
 
 def run_load(bucket: Bucket) -> None:
     csv, parquet = (tpch.generate(form, "lineitem") / f"lineitem.{form}" for form in ("csv", "parquet"))
+    csv_url, parquet_url = (bucket.put_file(file, file.name) for file in (csv, parquet))
     statements = {
-        "COPY of CSV": f"COPY lineitem FROM '{bucket.put_file(csv, csv.name)}' (FORMAT csv, HEADER)",
-        "INSERT of Parquet": f"INSERT INTO lineitem SELECT * FROM read_parquet('{bucket.put_file(parquet, parquet.name)}')",
+        "COPY of CSV": f"COPY lineitem FROM '{csv_url}' (FORMAT csv, HEADER)",
+        "INSERT of Parquet": f"INSERT INTO lineitem SELECT * FROM read_parquet('{parquet_url}')",
     }
     with run_sides(bucket) as sides:
         for side in sides:

@@ -5,8 +5,8 @@ import re
 from bucket import Bucket
 from cluster import Cluster, ClusterTest, wait_until
 
-# Both large tables are stored in the order of the orders' ids, but not of the customers. Each has NULL keys, keys without a
-# partner, deleted rows, and hot rows in every range.
+# Both large tables are stored in the order of the orders' ids, but not of the customers. Each has NULL keys, keys
+# without a partner, deleted rows, and hot rows in every range.
 SCHEMA = [
     """CREATE TABLE orders AS SELECT nullif(n, 777) AS id, nullif(n * 7919::bigint % 90000, 5)::int AS customer,
        n % 20 AS shop, date '1500-01-01' + n AS day FROM generate_series(1, 400000) n""",
@@ -100,7 +100,7 @@ class Slices(ClusterTest):
 
     def test_the_plan_shows_no_value_of_a_protected_table(self):
         self.assertRegex(self.db.run(f"EXPLAIN {GROUPED}"), r"order_id@\d+ >= \d+")
-        self.db.run("""CREATE ROLE clerk; GRANT SELECT ON items TO clerk; CREATE POLICY few ON items USING (amount < 90);
-                       ALTER TABLE items ENABLE ROW LEVEL SECURITY; SET ROLE clerk""")
+        self.db.run("""CREATE ROLE clerk; GRANT SELECT ON items TO clerk; ALTER TABLE items ENABLE ROW LEVEL SECURITY;
+                       CREATE POLICY few ON items USING (amount < 90); SET ROLE clerk""")
         self.assertNotRegex(self.db.run(f"EXPLAIN {GROUPED}"), r"order_id@\d+ >= \d+")
         self.assert_same_answer(GROUPED)
