@@ -76,6 +76,7 @@ class Bucket:
             "PARTS_URL": f"s3://{NAME}/{prefix}",
             "S3_FILES": f"s3://{NAME}/in",
             "S3_ENDPOINT": f"http://127.0.0.1:{self.ports['s3.port']}",
+            "S3_ALLOW_HTTP": "true",
             "S3_ACCESS_KEY": ACCESS_KEY,
             "S3_SECRET_KEY": SECRET_KEY,
         }

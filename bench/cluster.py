@@ -92,7 +92,7 @@ class Node(Server):
         if self.needs_init:
             self.needs_init = False
             command = [os.environ["SIGHTLINE_BINARY"], "cluster", "init", "--data-dir", str(self.data)]
-            environment = os.environ | {"SIGHTLINE_SECRET_KEY_FILE": str(KEY)}
+            environment = os.environ | {f"SIGHTLINE_{name}": value for name, value in settings.items()}
             subprocess.run(command, env=environment, stdout=self.log, stderr=self.log, check=True)
         super().start(settings)
 

@@ -27,6 +27,8 @@ class Bucket:
 
     def __init__(self, host="127.0.0.1"):
         self.objects, self.uploads, self.written, self.deleted = {}, {}, [], []
+        # The bytes of each response to a request for a range.
+        self.fetched = []
         # Held by each request, so a test can stall them.
         self.lock = threading.Lock()
         # The access keys that may not write, and the parts whose writes `hold_writes` delays.
@@ -112,6 +114,7 @@ class Bucket:
             return 412, b"", {}
         if wanted := re.fullmatch(r"bytes=(\d+)-(\d+)", headers.get("Range", "")):
             first, last = int(wanted[1]), min(int(wanted[2]), len(data) - 1)
+            self.fetched.append(last + 1 - first)
             return 206, data[first : last + 1], {"Content-Range": f"bytes {first}-{last}/{len(data)}", "ETag": tag}
         return 200, data, {"ETag": tag}
 

@@ -3,6 +3,7 @@
 import datetime
 import decimal
 import gzip
+import hashlib
 import io
 import json
 import os
@@ -519,6 +520,30 @@ class FileSources(ServerTest):
         objects["in/2024/a.json"] = json_lines(1, 3).encode()
         self.assertRegex(self.wait_for_pause(), "was modified after it was loaded")
         self.assertEqual(self.ids(), [1, 2])
+
+    def test_a_parquet_object_is_fetched_once_and_in_few_requests(self):
+        rows = 60_000
+        names = [os.urandom(100).hex() for _ in range(rows)]
+        table = pyarrow.table({"id": range(rows), "name": names} | {f"c{n}": range(n, n + rows) for n in range(8)})
+        url = f"s3://{NAME}/in/pages.parquet"
+        checks = "count(*), sum(id), md5(string_agg(name, '' ORDER BY id))"
+        expected = f"{rows}|{sum(range(rows))}|{hashlib.md5(''.join(names).encode()).hexdigest()}"
+        self.db.run(self.define("parquet", path=url))
+        # Small chunks, large chunks of small pages, and pages that are larger than a request.
+        for group_rows, page_bytes in ((500, 4096), (rows, 4096), (rows, 16 << 20)):
+            file = io.BytesIO()
+            layout = {"row_group_size": group_rows, "data_page_size": page_bytes, "max_rows_per_page": rows}
+            pyarrow.parquet.write_table(table, file, use_dictionary=False, **layout)
+            self.bucket.objects["in/pages.parquet"] = file.getvalue()
+            for relation in (f"read_parquet('{url}')", "s"):
+                self.bucket.fetched.clear()
+                self.assertEqual(self.db.run(f"SELECT {checks} FROM {relation}"), expected)
+                self.assertLess(sum(self.bucket.fetched), 1.2 * file.tell(), layout)
+                self.assertLess(len(self.bucket.fetched), 25, layout)
+        self.bucket.fetched.clear()
+        self.assertEqual(self.db.run(f"SELECT max(c7) FROM read_parquet('{url}')"), str(rows + 6))
+        self.assertLess(sum(self.bucket.fetched), file.tell() / 20)
+        del self.bucket.objects["in/pages.parquet"]
 
     def test_invalid_definitions(self):
         refused = {

@@ -3,6 +3,8 @@
 //! Only what lies below a bucket or prefix of `s3_files` can be named. An object is read in large pieces, the next one on its
 //! way while one is used; it is written in pieces of which nothing is to be seen before all are there.
 
+mod blocks;
+
 use std::io::{self, Read, Seek, SeekFrom};
 use std::ops::Range;
 use std::sync::Arc;
@@ -22,6 +24,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::foreign::s3_failure::{Fault, Kind};
 use tokio::runtime::Handle;
 
+pub(crate) use self::blocks::ColumnChunks;
 use crate::feed::Cancellation;
 use crate::glob::{NAMES_MAX, OPTIONS, too_many};
 

@@ -30,6 +30,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
 use crate::Opened;
+use crate::bucket::ColumnChunks;
 use crate::detect::{FileColumn, make_unique};
 use crate::share::Slice;
 use crate::source::Source;
@@ -195,9 +196,11 @@ pub(crate) fn read(
     let all = metadata.metadata().num_row_groups();
     let row_groups = slice.map_or(Ok(0..all), |slice| slice.select_units(&file, &source.path, all))?;
     let infinities = stores_infinities(&metadata);
+    let mask = ProjectionMask::roots(metadata.parquet_schema(), wanted.iter().copied());
+    let chunks =
+        ColumnChunks::new(file, metadata.metadata().row_groups().get(row_groups.clone()).unwrap_or_default(), &mask);
     let builder =
-        ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata).with_row_groups(row_groups.collect());
-    let mask = ProjectionMask::roots(builder.parquet_schema(), wanted.iter().copied());
+        ParquetRecordBatchReaderBuilder::new_with_metadata(chunks, metadata).with_row_groups(row_groups.collect());
     let reader = builder.with_projection(mask).with_batch_size(BATCH_ROWS).build().map_err(|e| broken(&e))?;
     let style = Style { date_form: DateForm::Iso, extra_float_digits: 1, ..style.clone() };
     for batch in reader {

@@ -30,6 +30,7 @@ use sightline_plan::refine::{NodePlanner, PlanRefinement};
 use sightline_scan::table::Table;
 
 use self::estimate::Evidence;
+pub use self::estimate::estimate_width;
 pub use self::estimate::ranges::{KeyRanges, estimate_key_ranges};
 use self::estimate::samples::SampleCache;
 use self::join::size_hint::RemoveSizeHints;

@@ -10,7 +10,7 @@ use sightline_types::sql_type::SqlType;
 
 use super::WantedColumns;
 use crate::Root;
-use crate::bucket::Faults;
+use crate::bucket::{ColumnChunks, Faults};
 use crate::parquet::{broken, decode, detect, load_metadata, stores_infinities};
 
 /// Small, so that rows with large values do not make a large batch.
@@ -53,8 +53,9 @@ impl ParquetReader {
             return Err(report(ParquetError::General("its columns changed while it was read".into())));
         }
         let has_infinities = stores_infinities(&metadata);
-        let builder = ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata);
-        let mask = ProjectionMask::roots(builder.parquet_schema(), roots.iter().copied());
+        let mask = ProjectionMask::roots(metadata.parquet_schema(), roots.iter().copied());
+        let chunks = ColumnChunks::new(file, metadata.metadata().row_groups(), &mask);
+        let builder = ParquetRecordBatchReaderBuilder::new_with_metadata(chunks, metadata);
         let builder = builder.with_projection(mask).with_batch_size(BATCH_ROWS).with_offset(skipped);
         let batches = builder.build().map_err(report)?;
         let locate = |field: usize| (roots.partition_point(|root| *root < field), stored[field].ty.clone());

@@ -3,7 +3,7 @@
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::logical_expr::{Aggregate, Expr, Join, LogicalPlan, Sort};
 use sightline_functions::aggregate::adjacent::collects_rows;
-use sightline_optimizer::{NodeSize, TopRows};
+use sightline_optimizer::{NodeSize, TopRows, estimate_width};
 use sightline_passes::walk::Walk;
 
 use crate::stage::{Exchange, find_extension};
@@ -24,6 +24,8 @@ const PATTERN: f64 = 15.0;
 /// For each row, and each key or aggregate.
 const EXPRESSION: f64 = 2.0;
 const GROUP: f64 = 20.0;
+/// Storing and returning a byte of a group.
+const GROUP_BYTE: f64 = 1.5;
 /// For each row of an aggregate that keeps its rows.
 const COLLECTED_ROW: f64 = 40.0;
 const BUILD_ROW: f64 = 20.0;
@@ -118,7 +120,8 @@ pub(super) fn price_aggregate(aggregate: &Aggregate, rows: f64, groups: f64) -> 
     let expressions = (aggregate.group_expr.len() + aggregate.aggr_expr.len()) as f64;
     let collecting = if keeps_rows(aggregate) { COLLECTED_ROW } else { 0.0 };
     let computing = price_expressions(aggregate.group_expr.iter().chain(&aggregate.aggr_expr));
-    rows * (expressions * EXPRESSION + computing + collecting) + groups * GROUP
+    let width = estimate_width(&aggregate.schema);
+    rows * (expressions * EXPRESSION + computing + collecting) + groups * (GROUP + width * GROUP_BYTE)
 }
 
 /// Whether the states of an aggregate are about as large as its input.

@@ -289,7 +289,7 @@ pub(crate) fn guess_selectivity(condition: &Expr, input: &Estimate<'_>) -> f64 {
 }
 
 /// The assumed size of a row in memory.
-pub(crate) fn estimate_width(schema: &DFSchema) -> f64 {
+pub fn estimate_width(schema: &DFSchema) -> f64 {
     schema.fields().iter().map(|field| estimate_value_width(field.data_type())).sum()
 }
 
