@@ -1,6 +1,7 @@
 """A real S3 server on loopback: SeaweedFS, which the tests install from conda-forge."""
 
 import json
+import os
 import shutil
 import socket
 import subprocess
@@ -61,6 +62,10 @@ class Bucket:
         except OSError:
             return False
         return True
+
+    def read_cpu_seconds(self) -> float:
+        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def put_file(self, file: Path, name: str) -> str:
         """Returns the object's URL. The filer takes it without a signature."""

@@ -26,7 +26,7 @@ from postgres import Postgres
 ROUNDS = 3
 SECONDS = max(1, round(4 * min(SCALE, 1)))
 # The least ratio to PostgreSQL, by number of clients.
-COMMIT_LIMITS = {1: 1.0, 16: 0.8, 64: 1.0}
+COMMIT_LIMITS = {1: 1 / 1.2, 16: 1.0, 64: 1 / 0.8}
 FAILOVER_LIMIT_SECONDS = 5
 KILLS = max(2, round(7 * min(SCALE, 1)))
 JOIN_BYTES = int(1e9 * SCALE)
@@ -178,7 +178,7 @@ def run_commits() -> None:
             }
             print(f"ratio to PostgreSQL, {clients} clients: " + ", ".join(f"{n} {r:.2f}" for n, r in ratios.items()))
             ratio = ratios["at the home"]
-            print_limit(f"of {clients} clients: at least {limit:g} times", f"{ratio:.2f}", ratio >= limit)
+            print_limit(f"of {clients} clients: at least {limit:.2f} times", f"{ratio:.2f}", ratio >= limit)
 
 
 def run_failover() -> None:

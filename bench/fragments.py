@@ -31,7 +31,7 @@ from common import CACHE, HERE, MEMORY_GIB, ROUNDS, SCALE, Server, load, peak_rs
 
 CORES = sorted(os.sched_getaffinity(0))
 QUERIES_LIMIT, LOAD_LIMIT, SMALL_LIMIT = 0.65, 0.6, 1.0
-SMALL_ROWS, SMALL_REPEATS = int(10_000_000 * SCALE), 200
+SMALL_ROWS, SMALL_REPEATS = int(10_000_000 * SCALE), 1000
 # No text is sent twice, so that no plan is reused. `i` is below 1,000.
 SMALL_QUERIES = {
     "a row by its key": "SELECT * FROM events WHERE id = {i} * 997",
@@ -111,7 +111,10 @@ def run_queries(name: str, bucket: Bucket) -> None:
             side.tell_tiers()
         if os.environ.get("SIGHTLINE_BENCH_EXPLAIN"):
             engines.explain(two, queries)
-        queries = engines.check([two, one, *oracles], queries)
+        if oracles:
+            queries = engines.check([two, one, *oracles], queries)
+        elif any(sorted(two.rows(query.text)) != sorted(one.rows(query.text)) for query in queries.values()):
+            raise SystemExit("bench: two nodes give other answers than one")
         rounds = engines.measure([one, two], queries)
         print(f"\n{'ms':>8}{one.name:>12}{two.name:>12}{'ratio':>10}{'stages':>8}")
         stages = {n: str(two.rows(f"EXPLAIN {query.text}")).count("StageExec") for n, query in queries.items()}
@@ -123,9 +126,15 @@ def run_queries(name: str, bucket: Bucket) -> None:
     engines.verdict(f"of {name} to one node", ratio, QUERIES_LIMIT)
 
 
-def time_small_query(sql: str, side: Client) -> float:
-    texts = (f"/* {next(side.asked)} */ {sql.format(i=number)}" for number in range(SMALL_REPEATS))
-    return float(statistics.median(seconds(partial(side.rows, text)) for text in texts))
+def compare_small_query(sides: tuple[Client, Client], name: str, sql: str) -> float:
+    """The ratio of the median times. The sides alternate with each statement."""
+    times: dict[Client, list[float]] = {side: [] for side in sides}
+    for number in range(SMALL_REPEATS):
+        for side in reversed(sides) if number % 2 else sides:
+            times[side].append(seconds(partial(side.rows, f"/* {number} */ {sql.format(i=number)}")))
+    alone, shared = (statistics.median(times[side]) for side in sides)
+    print(f"{name}: {sides[0].name} {alone * 1000:.2f} ms, {sides[1].name} {shared * 1000:.2f} ms; {load()}")
+    return shared / alone
 
 
 def run_small(bucket: Bucket) -> None:
@@ -136,15 +145,15 @@ def run_small(bucket: Bucket) -> None:
                 CREATE TABLE shops AS SELECT n AS shop, 'city ' || n % 7 AS city FROM generate_series(0, 49) AS g(n);
                 VACUUM""")
         for name, sql in SMALL_QUERIES.items():
-            ratio = compare_sides(sides, name, partial(time_small_query, sql))
-            engines.verdict(f"of {name} to one node", ratio, SMALL_LIMIT)
+            engines.verdict(f"of {name} to one node", compare_small_query(sides, name, sql), SMALL_LIMIT)
 
 
-def time_load(sql: str, rows: int, side: Client) -> float:
+def time_load(sql: str, rows: int, bucket: Bucket, side: Client) -> float:
     side.execute("TRUNCATE lineitem")
-    start = time.perf_counter()
-    side.execute(sql)
-    taken = time.perf_counter() - start
+    before = bucket.read_cpu_seconds()
+    taken = seconds(partial(side.execute, sql))
+    # Beside one node the S3 server has a core to itself.
+    print(f"{side.name}: the S3 server took {bucket.read_cpu_seconds() - before:.1f} s of CPU")
     if (found := side.rows("SELECT count(*) FROM lineitem")[0][0]) != rows:
         raise SystemExit(f"bench: {side.name} loaded {found} of {rows} rows")
     return taken
@@ -161,7 +170,7 @@ def run_load(bucket: Bucket) -> None:
         for side in sides:
             side.execute((HERE / "tpch/schema.sql").read_text())
         for name, sql in statements.items():
-            ratio = compare_sides(sides, name, partial(time_load, sql, engines.rows_in(parquet)))
+            ratio = compare_sides(sides, name, partial(time_load, sql, engines.rows_in(parquet), bucket))
             engines.verdict(f"of {name} to one node", ratio, LOAD_LIMIT)
 
 

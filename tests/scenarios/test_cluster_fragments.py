@@ -192,12 +192,12 @@ class WorkerRules(FragmentRules):
 
         # A worker reports missing parts late, so it may be left out for a moment after it seemed ready.
         wait_until(runs_on_worker, "a share that the worker runs")
-        for shuffled in (
-            "SELECT max(c) FROM (SELECT cardinality(array_agg(k)) c FROM big GROUP BY n) g",
-            "SELECT max(r) FROM (SELECT rank() OVER (PARTITION BY n / 10 ORDER BY k) r FROM big) w",
+        for grouped, exchange in (
+            ("SELECT max(c) FROM (SELECT cardinality(array_agg(k)) c FROM big GROUP BY n) g", "gather"),
+            ("SELECT max(r) FROM (SELECT rank() OVER (PARTITION BY n / 10 ORDER BY k) r FROM big) w", "shuffle by"),
         ):
-            self.assertIn("shuffle by", self.explain(shuffled, db), shuffled)
-            self.assertEqual(db.rows(shuffled), self.connect("off").rows(shuffled))
+            self.assertIn(f"stage=1, {exchange}", self.explain(grouped, db), grouped)
+            self.assertEqual(db.rows(grouped), self.connect("off").rows(grouped))
         for unprofitable in (
             "SELECT count(*), max(n) FROM big",
             "SELECT * FROM big",
@@ -329,14 +329,17 @@ class WorkerRules(FragmentRules):
 
     def test_a_join_that_is_too_large_for_one_node_fits_on_two(self):
         self.db.run("CREATE TABLE pairs AS SELECT n, md5(n::text) AS a FROM generate_series(1, 1100000) n")
-        sql = "SELECT count(*), max(x.a || y.a) FROM pairs x JOIN pairs y ON x.n = y.n + 1"
+        # By a shuffle, by slices, and by a share of one side against all of the other.
+        joins = ("FULL JOIN pairs y ON x.n = y.n + 1", "JOIN pairs y USING (n)", "JOIN pairs y ON x.n = y.n + 1")
+        queries = [f"SELECT count(*), max(x.a || y.a) FROM pairs x {join}" for join in joins]
         alone, shared = self.connect("off"), self.connect("on")
-        expected = alone.rows(sql)
+        expected = [alone.rows(sql) for sql in queries]
         for db in (alone, shared):
             db.run("SET statement_memory_limit = '80MB'")
-        wait_until(lambda: "shuffle by" in self.explain(sql, shared), "the worker's copy of the parts")
-        self.assert_fails("53200", alone.run, sql)
-        self.assertEqual(shared.rows(sql), expected)
+        wait_until(lambda: "shuffle by" in self.explain(queries[0], shared), "the worker's copy of the parts")
+        for sql in queries:
+            self.assert_fails("53200", alone.run, sql)
+        self.assertEqual([shared.rows(sql) for sql in queries], expected)
 
     def test_one_key_with_half_of_the_rows_spills(self):
         self.db.run("CREATE TABLE skewed AS SELECT n, n % 2 * n AS k FROM generate_series(1, 600000) n")

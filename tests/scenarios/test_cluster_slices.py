@@ -88,6 +88,18 @@ class Slices(ClusterTest):
             with self.subTest(sql):
                 self.assert_same_answer(sql)
 
+    def test_a_funnel_sends_no_events(self):
+        call = "windowFunnel(9999)(day, shop = 1, shop > 5)"
+        levels = f"SELECT {call} AS level FROM orders GROUP BY customer"
+        sql = f"SELECT sum(level) FROM ({levels}) g UNION ALL SELECT sum(amount) FROM items WHERE order_id < 0"
+        self.assertEqual(self.list_exchanges(sql), ["gather"])
+        self.assert_same_answer(sql)
+
+    def test_the_first_rows_in_the_stored_order_stay_at_the_home(self):
+        sql = "SELECT * FROM items WHERE day::text NOT LIKE '%-13' ORDER BY {} DESC LIMIT 10"
+        self.assertEqual(self.list_exchanges(sql.format("day")), [])
+        self.assertEqual(self.list_exchanges(sql.format("amount")), ["gather"])
+
     def test_a_transaction_sees_its_own_rows(self):
         self.db.run("BEGIN; UPDATE items SET order_id = 399999 - order_id WHERE order_id % 5000 = 0")
         self.assertEqual(self.list_exchanges(JOINED), ["gather"])

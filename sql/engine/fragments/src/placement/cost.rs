@@ -46,6 +46,8 @@ const WRITTEN_ROW: f64 = 20.0;
 const WRITTEN_BYTE: f64 = 4.0;
 /// What the index of a hash join adds to each row.
 const INDEX_BYTES: f64 = 24.0;
+/// Their states have all events of a group.
+const EVENT_AGGREGATES: [&str; 4] = ["window_funnel", "sequence_match", "sequence_count", "funnel step times"];
 
 /// Finding the rows that pass the filters.
 pub(super) fn price_search(rows: f64, filters: &[Expr]) -> f64 {
@@ -128,7 +130,9 @@ pub(super) fn price_aggregate(aggregate: &Aggregate, rows: f64, groups: f64) -> 
 pub(super) fn keeps_rows(aggregate: &Aggregate) -> bool {
     aggregate.aggr_expr.iter().any(|expr| match strip_aliases(expr) {
         Expr::AggregateFunction(call) => {
-            call.params.distinct || collects_rows(&call.func) || call.func.name().ends_with("_agg")
+            let name = call.func.name();
+            let is_collecting = collects_rows(&call.func) || name.ends_with("_agg") || EVENT_AGGREGATES.contains(&name);
+            call.params.distinct || is_collecting
         }
         _ => false,
     })

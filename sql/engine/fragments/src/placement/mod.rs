@@ -44,6 +44,8 @@ const GAIN_MIN: f64 = 0.85;
 const FORCED_PENALTY: f64 = 1e12;
 /// Fewer rows go through the log, and each node would write a tiny part.
 const WRITTEN_ROWS_MIN: f64 = 128.0 * 1024.0;
+/// One node looks at so many rows in about the time that it takes to ask another.
+const RANKED_ROWS_MAX: f64 = 500_000.0;
 
 /// One way to compute a node.
 #[derive(Clone)]
@@ -158,7 +160,7 @@ impl Placer<'_> {
     /// `wanted` are the positions of the columns that later operators join or group by.
     fn place_node(&self, node: &LogicalPlan, size: &NodeSize, wanted: &[usize], depth: usize) -> Result<Candidates> {
         self.ctx.limits.check().map_err(to_datafusion)?;
-        if depth == 0 || self.stays_home(node)? {
+        if depth == 0 || self.stays_home(node, size)? {
             let home = start_candidate(node, 0.0, None);
             return Ok(Candidates { direct: home.clone(), home, spread: None, sliced: Vec::new(), whole: None });
         }
@@ -221,7 +223,7 @@ impl Placer<'_> {
     }
 
     /// Whether nothing below a node is distributed.
-    fn stays_home(&self, node: &LogicalPlan) -> Result<bool> {
+    fn stays_home(&self, node: &LogicalPlan, size: &NodeSize) -> Result<bool> {
         let reads_all = |node: &LogicalPlan| match node {
             LogicalPlan::Aggregate(aggregate) => Ok(!aggregate.aggr_expr.is_empty()),
             _ => Ok(matches!(node, LogicalPlan::Sort(_) | LogicalPlan::Window(_))),
@@ -232,6 +234,7 @@ impl Placer<'_> {
             _ if self.is_forced => false,
             // One node stops after the first rows.
             LogicalPlan::Limit(limit) => limit.fetch.is_some() && !limit.input.exists(reads_all)?,
+            LogicalPlan::Sort(sort) => self.count_ranked_rows(sort, size).is_some_and(|rows| rows < RANKED_ROWS_MAX),
             LogicalPlan::Aggregate(aggregate) => aggregate::is_answered_by_statistics(aggregate),
             _ => false,
         })

@@ -2,13 +2,15 @@
 
 use datafusion::common::Result;
 use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
-use datafusion::logical_expr::{LogicalPlan, TableScan};
+use datafusion::logical_expr::{LogicalPlan, Sort, TableScan};
 use sightline_functions::error::to_datafusion;
 use sightline_optimizer::{KeyRanges, NodeSize, estimate_key_ranges};
 use sightline_plan::distribute::find_files;
 use sightline_scan::table::Table;
 
 use super::cost::{price_files, price_hot_rows, price_node, price_overlap, price_search, price_slicing};
+use super::keys::find_position;
+use super::slicing::trace_column;
 use super::{Candidate, GAIN_MIN, Placer, start_candidate};
 use crate::slices::{Reading, Slice, build_value, find_stored_position};
 use crate::stage::find_table;
@@ -22,6 +24,8 @@ const SLICED_ROWS_MIN: u64 = 20_000;
 const SKEW_MAX: f64 = 1.25;
 /// Slices may make the nodes read a table so many times. Beyond that, more nodes would not add to the cached data.
 const READS_MAX: f64 = 3.0;
+/// A table counts as ordered by a column if a quarter of its values lie in less than this share of its rows.
+const ORDERED_QUARTER_MAX: f64 = 0.6;
 
 pub(super) struct Scans {
     pub home: Candidate,
@@ -94,6 +98,21 @@ impl Placer<'_> {
             }
         }
         Ok(scans)
+    }
+
+    /// How many rows one node looks at for `ORDER BY … LIMIT`, if it can stop early because the table is stored in that order.
+    pub(super) fn count_ranked_rows(&self, sort: &Sort, size: &NodeSize) -> Option<f64> {
+        let (fetch, mut node) = (sort.fetch?, sort.input.as_ref());
+        let mut position = find_position(&sort.expr.first()?.expr, node.schema())?;
+        while matches!(node, LogicalPlan::Projection(_) | LogicalPlan::Filter(_) | LogicalPlan::SubqueryAlias(_)) {
+            (position, node) = (trace_column(node, position)?.1, node.inputs()[0]);
+        }
+        let LogicalPlan::TableScan(scan) = node else { return None };
+        let (table, key) =
+            (find_table(scan).filter(|table| !table.is_protected())?, find_stored_position(scan, position));
+        let quarters = estimate_key_ranges(self.ctx, self.state, table, &[], &[key], 4).pop()??;
+        let passed = size.inputs.first()?.rows / table.snapshot().rows().max(1) as f64;
+        (quarters.read < ORDERED_QUARTER_MAX).then_some(fetch as f64 / passed)
     }
 
     fn read_whole(&self, subject: &Subject<'_>) -> Option<Candidate> {

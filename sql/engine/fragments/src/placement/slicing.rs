@@ -89,7 +89,7 @@ fn list_column_pairs(join: &Join) -> impl Iterator<Item = [usize; 2]> {
 }
 
 /// The input and the position in it of a column that a node passes on unchanged.
-fn trace_column(node: &LogicalPlan, position: usize) -> Option<(usize, usize)> {
+pub(super) fn trace_column(node: &LogicalPlan, position: usize) -> Option<(usize, usize)> {
     let pass = |input: usize, plan: &LogicalPlan, at: usize| (at < plan.schema().fields().len()).then_some((input, at));
     match node {
         LogicalPlan::Projection(list) => Some((0, find_position(list.expr.get(position)?, list.input.schema())?)),
