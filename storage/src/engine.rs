@@ -30,7 +30,7 @@ use crate::catalog::tenant::DEFAULT_TENANT;
 use crate::catalog::{ColumnDef, MetaCatalog, RoleDef, TableDef, TenantDef};
 use crate::checkpoint::Checkpoints;
 use crate::clock::Clock;
-use crate::cluster::parts::{ClusterParts, open_store};
+use crate::cluster::parts::{ClusterParts, adopt_bucket, open_store};
 use crate::cluster::{Identity, NodeId, not_held, offline};
 use crate::column_cache::{self, ColumnCache};
 use crate::command::{Applied, Command, Op, Outcome};
@@ -188,6 +188,11 @@ impl Engine {
         let parts = match &identity {
             Some(identity) => {
                 let has_parts = listed_parts(&store).next().is_some();
+                // No other node can have parts before the first has listed itself.
+                if !has_parts && identity.node == NodeId::FIRST && store.group(META_GROUP).meta.cluster.nodes.is_empty()
+                {
+                    adopt_bucket(&options, &directory.path).await?;
+                }
                 open_store(&options, &directory.path, identity, &ledger, has_parts).await?
             }
             None => part_store(&options, &directory, &store).await?,

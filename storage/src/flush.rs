@@ -47,6 +47,8 @@ const REST: Duration = Duration::from_secs(2);
 const LOG_BYTES: u64 = 64 << 20;
 /// … or after this time, in microseconds.
 const LOG_AGE_US: i64 = 300_000_000;
+/// A start that has replayed this much cuts the log at once. Otherwise each crash within that time would lengthen the next start.
+const REPLAYED_BYTES: u64 = 256 << 10;
 /// How long it is remembered to the microsecond when a table changed; after that to the second.
 const EXACT_US: i64 = 3_600_000_000;
 /// How often the history of tables is thinned out, in microseconds.
@@ -80,6 +82,9 @@ impl Flusher {
         let mut cut = (0, self.clock.now_us());
         let mut thinned = self.clock.now_us();
         let mut homes = self.published.homes.subscribe();
+        if self.log.call_async(|w| w.store.replayed_bytes >= REPLAYED_BYTES).await.unwrap_or(false) {
+            self.try_cut_log().await;
+        }
         loop {
             // Woken, or time to look at ages: both lead to the same round.
             let wanted = async {
@@ -98,9 +103,7 @@ impl Flusher {
             let grown = bytes - cut.0;
             if grown >= LOG_BYTES || (grown > 0 && now - cut.1 >= LOG_AGE_US) {
                 cut = (bytes, now);
-                if let Err(e) = self.cut_log().await {
-                    tracing::warn!(error = %e, "the log could not be cut; it will be tried again");
-                }
+                self.try_cut_log().await;
             }
             if now - thinned >= HISTORY_TICK_US {
                 thinned = now;
@@ -326,6 +329,12 @@ impl Flusher {
     /// Makes the hot store durable as it is now, and forgets the log up to there.
     pub(crate) async fn cut_log(&self) -> Result<()> {
         cut_log(&self.log).await
+    }
+
+    async fn try_cut_log(&self) {
+        if let Err(e) = self.cut_log().await {
+            tracing::warn!(error = %e, "the log could not be cut; it will be tried again");
+        }
     }
 
     /// Forgets when tables changed, as far as nobody can ask for it any more or a second is exact enough.

@@ -59,6 +59,8 @@ pub(crate) struct Store {
     unwritten: Vec<Vec<Effect>>,
     /// Where received snapshots wait to be installed.
     pub(crate) spool: PathBuf,
+    /// The size of the entries that were replayed when it was opened.
+    pub(crate) replayed_bytes: u64,
 }
 
 impl Store {
@@ -77,7 +79,8 @@ impl Store {
         let hot = HotStore::open(&dir.join("hot"), create, &sizes, encryption.clone())?;
         let raft = RaftStore::open(&dir.join("raft"), create, sync, sizes, encryption)?;
         let spool = dir.join("snapshots");
-        let mut store = Store { raft, hot: Arc::new(hot), groups: Vec::new(), unwritten: Vec::new(), spool };
+        let mut store =
+            Store { raft, hot: Arc::new(hot), groups: Vec::new(), unwritten: Vec::new(), spool, replayed_bytes: 0 };
         store.resume_installs()?;
         store.groups = Loader::new(deleter).load(&store.hot, None)?;
         store.group(META_GROUP).meta.cluster.check_level(LEVEL)?;
@@ -150,8 +153,9 @@ impl Store {
             tracing::info!(%group, from = applied.0, to = extent.commit.0, "replaying the log");
         }
         let state = &mut self.groups[group.0 as usize];
-        let hot = &self.hot;
+        let (hot, replayed_bytes) = (&self.hot, &mut self.replayed_bytes);
         self.raft.scan(group, applied, extent.commit, |index, bytes| {
+            *replayed_bytes += bytes.len() as u64;
             let entry = decode_entry(group, index, bytes)?;
             hot.write(&state.apply(&entry)?.effects)?;
             state.meta.cluster.check_level(LEVEL).map(|()| true)

@@ -3,6 +3,7 @@
 import time
 import unittest
 import uuid
+from contextlib import closing
 
 from bucket import Bucket
 from cluster import Cluster, ClusterTest, ServerError, wait_until
@@ -326,6 +327,24 @@ class SharedBucket(PartRules, ClusterTest):
         self.assertIn("there is no object SIGHTLINE", stranger.start_refused())
         self.assertEqual(empty.objects, {})
         self.cluster.remove(stranger)
+
+    def test_the_bucket_can_be_named_after_init_until_the_first_start(self):
+        bucket, cluster = self.enterContext(closing(Bucket())), self.enterContext(Cluster(0))
+        first = cluster.new_node()
+        first.initialize()
+        cluster.settings |= bucket.settings
+        first.settings |= bucket.settings
+        first.start()
+        cluster.nodes.append(first)
+        first.wait_ready()
+        cluster.add_compute_node()
+        cluster.run_once("CREATE TABLE t AS SELECT 1 AS n")
+        cluster.run_once("OPTIMIZE TABLE t")
+        self.assertIn(cluster.run("SELECT path FROM sys.parts"), bucket.objects)
+        started = self.enterContext(Cluster(1)).nodes[0]
+        started.terminate()
+        started.settings |= self.enterContext(closing(Bucket())).settings
+        self.assertIn("lie in the data directory", started.start_refused())
 
     @slow
     def test_one_node_deletes_a_part_after_the_grace_period(self):

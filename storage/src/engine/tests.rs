@@ -262,6 +262,22 @@ async fn a_cut_log_is_not_needed_and_replay_does_nothing_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_long_replay_is_not_repeated_after_the_next_crash() {
+    let node = Node::new().await;
+    let table = node.table("t").await;
+    node.insert(table, 0..50_000).await;
+    let count_replayed = |node: &Node| node.engine().log.call(|w| w.store.replayed_bytes).unwrap();
+    let killed = node.killed().await;
+    assert!(count_replayed(&killed) > 0);
+    let is_cut = || killed.engine().log.call(|w| w.store.raft.extent(GroupId(1)).truncated).unwrap() > Index(0);
+    eventually("the cut", is_cut).await;
+    // It waits for the compaction of the log, which would change the directory while it is copied.
+    killed.engine().checkpoint().await.unwrap();
+    let again = killed.killed().await;
+    assert_eq!((count_replayed(&again), again.hot_ids(table).len()), (0, 50_000));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn commands_proposed_together_share_syncs_and_none_is_lost() {
     let node = Node::new().await;
     let table = node.table("t").await;

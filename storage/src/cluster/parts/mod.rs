@@ -80,6 +80,15 @@ impl ClusterParts {
     }
 }
 
+/// Moves a new cluster without parts to the bucket of its settings, which `cluster init` may have lacked.
+///
+/// # Errors
+/// 55000 if the bucket is another directory's; those of the disk and the bucket.
+pub(crate) async fn adopt_bucket(options: &Options, directory: &Path) -> Result<()> {
+    let Some((url, s3)) = &options.parts else { return Ok(()) };
+    place::settle(directory, Some(&place::locate(directory, url, s3).await?), false).await
+}
+
 /// Opens the store of a node in a cluster. It deletes no part, because this node's manifest may lag.
 ///
 /// # Errors
