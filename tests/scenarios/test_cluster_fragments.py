@@ -65,6 +65,16 @@ SHUFFLED = [
        round(1::numeric, id::int % 3), array_agg(id ORDER BY id) FROM sales GROUP BY 1, 2, 3) g
        WHERE cardinality(array_agg) > 0""",
 ]
+# The subquery of each is in a step that all nodes run.
+WITH_SUBQUERIES = [
+    "SELECT count(*) FROM sales WHERE price > (SELECT avg(price) FROM sales)",
+    "SELECT id FROM sales WHERE at > (SELECT max(at) FROM sales) - interval '1 hour' ORDER BY id",
+    "SELECT note, sum(id) FROM sales WHERE note <> (SELECT upper(min(city)) FROM shops) || shop GROUP BY 1 ORDER BY 1",
+    "SELECT count(*) FROM sales WHERE shop IS DISTINCT FROM (SELECT shop FROM shops WHERE city = 'Rome' LIMIT 1)",
+    "SELECT id, (SELECT count(*) FROM shops) * id - (SELECT min(id) FROM sales) FROM sales ORDER BY 2 LIMIT 3",
+    """SELECT count(*), count(city) FROM (SELECT * FROM sales WHERE id < (SELECT avg(id) FROM sales
+       WHERE price < (SELECT avg(price) FROM sales))) s FULL JOIN shops USING (shop)""",
+]
 SLOW_SHUFFLE = (
     "SELECT count(*) FROM (SELECT DISTINCT md5(a.id || ' ' || b.id % 7) FROM sales a, sales b WHERE b.id < 99) d"
 )
@@ -301,6 +311,17 @@ class WorkerRules(FragmentRules):
             self.assertIn(f"broadcast, tasks=[node {self.home.id}]", self.explain(sql), sql)
             self.assert_distributed(sql)
         self.assertEqual(self.explain("SELECT nextval('numbers') FROM sales"), "")
+
+    def test_the_value_of_a_subquery_reaches_all_nodes(self):
+        for sql in WITH_SUBQUERIES:
+            with self.subTest(sql):
+                stages = self.db.run(f"EXPLAIN {sql}").partition("StageExec")[2]
+                self.assertIn(f"broadcast, tasks=[node {self.home.id}]", stages)
+                self.assertIn("scalar_subquery", stages)
+                self.assert_distributed(sql)
+        self.assert_fails("21000", self.db.run, "SELECT count(*) FROM sales WHERE id > (SELECT shop FROM shops)")
+        values = "SELECT id, (SELECT random()) AS drawn FROM sales ORDER BY id LIMIT 9999"
+        self.assertEqual(len({drawn for _, drawn in self.db.rows(values)}), 1)
 
     def test_a_role_has_only_its_own_privileges(self):
         self.db.run(f"CREATE ROLE reader; CREATE VIEW cities AS {BY_CITY}; GRANT SELECT ON cities TO reader")

@@ -120,6 +120,7 @@ impl Query {
             avoids_exchanges: self.may_avoid_exchanges(),
             divides_files: false,
             functions: None,
+            repeated: &[],
         };
         let destination = destination.filter(|to| !is_ordered && is_known(ctx, &committed, to));
         // The text is planned again only for a query that would gain.

@@ -189,7 +189,8 @@ impl StageMessage {
     pub(crate) fn to_stage(&self, decoder: &mut PlanDecoder<'_>) -> PlanResult<(Stage, SchemaRef)> {
         let (output, is_spread) = (StageInput::new(self.columns.decode_into()?), !self.nodes.is_empty());
         let plan = if is_spread { decoder.decode_plan(&self.nodes)? } else { Default::default() };
-        let keys = self.keys.iter().map(|key| key.decode_into(decoder.functions)).collect::<PlanResult<Vec<_>>>()?;
+        let keys = self.keys.iter().map(|key| key.decode_into(decoder.functions, &mut std::iter::empty()));
+        let keys = keys.collect::<PlanResult<Vec<_>>>()?;
         let exchange = match keys.is_empty() {
             false => Exchange::Shuffle(keys),
             true if self.is_broadcast => Exchange::Broadcast,

@@ -13,7 +13,7 @@ use datafusion::logical_expr::{
 };
 use datafusion::physical_planner::{ExtensionPlanner, PhysicalPlanner};
 use sightline_macros::async_impl;
-use sightline_passes::walk::Walk;
+use sightline_passes::walk::WalkNested;
 use sightline_plan::refine::rename_columns;
 use sightline_scan::table::Table;
 
@@ -51,9 +51,11 @@ impl Stage {
     /// The positions of the stages that it reads by broadcast or shuffle.
     pub(crate) fn list_inputs(&self, stages: &[Arc<Stage>]) -> Result<Vec<usize>> {
         let mut inputs = Vec::new();
-        self.plan.apply(|node| {
+        self.plan.apply_nested(|node| {
             let input = find_extension::<StageInput>(node).filter(|_| self.is_spread);
-            inputs.extend(input.map(|input| input.find_stage(stages)).transpose()?);
+            let position = input.map(|input| input.find_stage(stages)).transpose()?;
+            // An expression can have copies of a subquery.
+            inputs.extend(position.filter(|position| !inputs.contains(position)));
             Ok(TreeNodeRecursion::Continue)
         })?;
         Ok(inputs)

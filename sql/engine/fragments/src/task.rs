@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::{Schema, SchemaRef};
 use datafusion::catalog::Session;
+use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DFSchema, DFSchemaRef, Result, internal_datafusion_err};
 use datafusion::execution::session_state::SessionState;
 use datafusion::logical_expr::physical_planning_context::PhysicalPlanningContext;
@@ -11,9 +12,11 @@ use datafusion::logical_expr::{Expr, LogicalPlan, UserDefinedLogicalNode, UserDe
 use datafusion::physical_plan::aggregates::{AggregateExec, AggregateMode};
 use datafusion::physical_plan::empty::EmptyExec;
 use datafusion::physical_plan::execution_plan::replace_children_if_necessary;
+use datafusion::physical_plan::scalar_subquery::ScalarSubqueryExec;
 use datafusion::physical_planner::{DefaultPhysicalPlanner, ExtensionPlanner, PhysicalPlanner};
 use parking_lot::Mutex;
 use sightline_macros::async_impl;
+use sightline_passes::walk::Walk;
 use sightline_plan::refine::{list_node_planners, prepare_for_execution};
 
 use crate::Plan;
@@ -79,12 +82,22 @@ async fn plan_partial(plan: LogicalPlan, state: &SessionState) -> Result<(Plan, 
     let planners = std::iter::once(capture.clone() as _).chain(list_node_planners());
     let planner = DefaultPhysicalPlanner::with_extension_planners(planners.collect());
     let plan = prepare_for_execution(plan, state.execution_props())?;
-    planner.create_physical_plan(&wrap_extension(Marker(plan)), state).await?;
+    let marked = planner.create_physical_plan(&wrap_extension(Marker(plan)), state).await?;
     let merge = capture.0.lock().take();
     let partial = merge.as_ref().and_then(find_partial).map(|partial| Arc::new(partial.clone()));
     let (partial, merge) =
         partial.zip(merge).ok_or_else(|| internal_datafusion_err!("an aggregate was not planned in two steps"))?;
-    Ok((planner.optimize_physical_plan(partial, state, |_, _| {})?, merge))
+    Ok((planner.optimize_physical_plan(add_subqueries(partial, &marked)?, state, |_, _| {})?, merge))
+}
+
+/// Makes `plan` run the scalar subqueries that were planned above the marker.
+fn add_subqueries(mut plan: Plan, marked: &Plan) -> Result<Plan> {
+    marked.apply(|node| {
+        let Some(found) = node.downcast_ref::<ScalarSubqueryExec>() else { return Ok(TreeNodeRecursion::Continue) };
+        plan = Arc::new(ScalarSubqueryExec::new(plan.clone(), found.subqueries().to_vec(), found.results().clone()));
+        Ok(TreeNodeRecursion::Stop)
+    })?;
+    Ok(plan)
 }
 
 /// The partial aggregate below a final one.

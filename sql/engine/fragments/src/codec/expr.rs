@@ -1,7 +1,7 @@
 //! Encodes one expression.
 //!
 //! What `datafusion-proto` would lose is taken out first. Each column, alias and annotated literal becomes an alias whose
-//! name is the position of a [`Label`], and functions are listed in pre-order.
+//! name is the position of a [`Label`], and functions are listed in pre-order. So does a scalar subquery, whose plan is not encoded.
 
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
@@ -13,7 +13,7 @@ use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{Column, DFSchema, Result, TableReference};
 use datafusion::execution::TaskContext;
 use datafusion::logical_expr::expr::{Alias, FieldMetadata};
-use datafusion::logical_expr::{AggregateUDF, Expr, Extension, LogicalPlan, ScalarUDF, WindowUDF, lit};
+use datafusion::logical_expr::{AggregateUDF, Expr, Extension, LogicalPlan, ScalarUDF, Subquery, WindowUDF, lit};
 use datafusion_proto::logical_plan::LogicalExtensionCodec;
 use datafusion_proto::logical_plan::from_proto::parse_expr;
 use datafusion_proto::logical_plan::to_proto::serialize_expr;
@@ -28,6 +28,8 @@ use super::{join_qualifier, refuse, split_qualifier};
 const DEPTH_MAX: usize = 30;
 /// A chain of one operator is one level.
 const CHAIN_MAX: usize = 200;
+
+type Subqueries<'a> = dyn Iterator<Item = Subquery> + 'a;
 
 #[derive(Clone, Message)]
 pub(crate) struct Expression {
@@ -45,6 +47,7 @@ enum Labelled {
     Column = 0,
     Alias = 1,
     Literal = 2,
+    Subquery = 3,
 }
 
 #[derive(Clone, Message)]
@@ -79,11 +82,12 @@ impl Expression {
         Ok(Expression { shape, labels, functions: names })
     }
 
-    pub(crate) fn decode_into(&self, functions: &Functions) -> Result<Expr> {
+    /// Takes its `subqueries` in the order of [`list_subqueries`].
+    pub(crate) fn decode_into(&self, functions: &Functions, subqueries: &mut Subqueries<'_>) -> Result<Expr> {
         static NO_FUNCTIONS: LazyLock<TaskContext> = LazyLock::new(TaskContext::default);
         let shape = LogicalExprNode::decode(self.shape.clone()).map_err(|_| refuse("a deep expression"))?;
         let bare = parse_expr(&shape, &NO_FUNCTIONS, &Placeholders)?;
-        let labelled = bare.transform_up(|part| self.restore_label(part).map(Transformed::yes))?.data;
+        let labelled = bare.transform_up(|part| self.restore_label(part, subqueries).map(Transformed::yes))?.data;
         let mut names = self.functions.iter();
         let restore = |mut part| functions.restore_function(&mut part, &mut names).map(|()| Transformed::yes(part));
         Ok(labelled.transform_down(restore)?.data)
@@ -93,7 +97,7 @@ impl Expression {
         self.functions.iter().any(FunctionName::is_planned)
     }
 
-    fn restore_label(&self, part: Expr) -> Result<Expr> {
+    fn restore_label(&self, part: Expr, subqueries: &mut Subqueries<'_>) -> Result<Expr> {
         let Expr::Alias(Alias { expr, name, .. }) = part else { return Ok(part) };
         let label = name.parse().ok().and_then(|n: usize| self.labels.get(n)).ok_or_else(|| refuse("an alias"))?;
         let (relation, name) = (join_qualifier(&label.qualifier), label.name.clone());
@@ -101,9 +105,24 @@ impl Expression {
         Ok(match (label.kind(), *expr) {
             (Labelled::Column, _) => Expr::Column(Column::new(relation, name)),
             (Labelled::Literal, Expr::Literal(value, _)) => Expr::Literal(value, metadata),
+            (Labelled::Subquery, _) => Expr::ScalarSubquery(subqueries.next().ok_or_else(|| refuse("a subquery"))?),
             (_, expr) => Expr::Alias(Alias::new(expr, relation, name).with_metadata(metadata)),
         })
     }
+}
+
+/// The scalar subqueries of expressions, from left to right.
+pub(crate) fn list_subqueries(exprs: &[Expr]) -> Result<Vec<Subquery>> {
+    let mut found = Vec::new();
+    for expr in exprs {
+        expr.apply(|part| {
+            if let Expr::ScalarSubquery(subquery) = part {
+                found.push(subquery.clone());
+            }
+            Ok(TreeNodeRecursion::Continue)
+        })?;
+    }
+    Ok(found)
 }
 
 fn remove_label(part: Expr, labels: &mut Vec<Label>) -> Expr {
@@ -111,6 +130,7 @@ fn remove_label(part: Expr, labels: &mut Vec<Label>) -> Expr {
         Expr::Column(column) => (Labelled::Column, lit(0), column.relation, column.name, None),
         Expr::Alias(alias) => (Labelled::Alias, *alias.expr, alias.relation, alias.name, alias.metadata),
         Expr::Literal(value, metadata @ Some(_)) => (Labelled::Literal, lit(value), None, String::new(), metadata),
+        Expr::ScalarSubquery(_) => (Labelled::Subquery, lit(0), None, String::new(), None),
         other => return other,
     };
     let metadata = metadata.map(|metadata| Metadata { entries: metadata.to_hashmap() });
@@ -118,7 +138,7 @@ fn remove_label(part: Expr, labels: &mut Vec<Label>) -> Expr {
     Expr::Alias(Alias::new(inner, None::<TableReference>, (labels.len() - 1).to_string()))
 }
 
-/// Also refuses what refers to other plans.
+/// Also refuses what refers to other plans, except for the value of a subquery.
 fn check_depth(mut expr: &Expr, depth: usize) -> Result<()> {
     let depth = depth.checked_sub(1).ok_or_else(|| refuse("a deep expression"))?;
     for _ in 0..CHAIN_MAX {
@@ -127,6 +147,7 @@ fn check_depth(mut expr: &Expr, depth: usize) -> Result<()> {
                 check_depth(&link.right, depth)?;
                 expr = &link.left;
             }
+            Expr::ScalarSubquery(subquery) if subquery.outer_ref_columns.is_empty() => return Ok(()),
             Expr::ScalarSubquery(_)
             | Expr::InSubquery(_)
             | Expr::Exists(_)

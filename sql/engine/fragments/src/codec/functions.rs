@@ -7,6 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, LazyLock};
 
+use arrow::datatypes::FieldRef;
 use datafusion::common::cse::HashNode;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DFSchema, DFSchemaRef, Result};
@@ -219,9 +220,10 @@ fn hash_call(function: &Function, call: &Expr, schema: &DFSchema) -> Result<u64>
     call.apply(|part| {
         match part {
             Expr::Column(column) => {
-                let field = schema.maybe_index_of_column(column).map(|position| schema.field(position));
-                field.map(|field| field.as_ref().clone().with_name("").with_nullable(true)).hash(&mut hasher);
+                hash_type(schema.maybe_index_of_column(column).map(|position| schema.field(position)), &mut hasher);
             }
+            // Its plan is replaced by a stage.
+            Expr::ScalarSubquery(query) => hash_type(query.subquery.schema().fields().first(), &mut hasher),
             Expr::Alias(_) => {}
             Expr::Literal(..) => part.hash(&mut hasher),
             _ => part.hash_node(&mut hasher),
@@ -229,4 +231,8 @@ fn hash_call(function: &Function, call: &Expr, schema: &DFSchema) -> Result<u64>
         Ok(TreeNodeRecursion::Continue)
     })?;
     Ok(hasher.finish())
+}
+
+fn hash_type(field: Option<&FieldRef>, hasher: &mut DefaultHasher) {
+    field.map(|field| field.as_ref().clone().with_name("").with_nullable(true)).hash(hasher);
 }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use arrow::compute::SortOptions;
 use arrow::datatypes::Schema;
-use datafusion::common::{DFSchema, DFSchemaRef, NullEquality, Result};
+use datafusion::common::{DFSchema, DFSchemaRef, NullEquality, Result, Spans};
 use datafusion::datasource::{TableProvider, provider_as_source, source_as_provider};
 use datafusion::logical_expr::{
-    Aggregate, Expr, Filter, Join, JoinConstraint, Limit, LogicalPlan, Projection, Sort, SortExpr, SubqueryAlias,
-    TableScanBuilder, Union, Window, lit,
+    Aggregate, Expr, Filter, Join, JoinConstraint, Limit, LogicalPlan, Projection, Sort, SortExpr, Subquery,
+    SubqueryAlias, TableScanBuilder, Union, Window, lit,
 };
 use datafusion_proto::protobuf;
 use prost::Message;
@@ -18,7 +18,7 @@ use sightline_optimizer::{SizeHint, TopRows};
 use sightline_plan::protect::barrier::Barrier;
 use sightline_scan::table::Table;
 
-use super::expr::Expression;
+use super::expr::{Expression, list_subqueries};
 use super::functions::{Functions, find_visible_columns};
 use super::{join_qualifier, refuse, split_qualifier};
 use crate::slices::Slice;
@@ -34,6 +34,9 @@ pub(crate) struct Node {
     expressions: Vec<Expression>,
     #[prost(message, required, tag = "3")]
     columns: Columns,
+    /// For each scalar subquery, the position of the stage that broadcasts its value.
+    #[prost(uint64, repeated, tag = "4")]
+    subqueries: Vec<u64>,
 }
 
 #[derive(Clone, Message)]
@@ -127,9 +130,10 @@ impl Node {
 }
 
 /// Checks that expressions over `schema` would arrive as they are.
-pub(crate) fn check_expressions(exprs: &[Expr], schema: &DFSchema, functions: &Functions) -> Result<()> {
+fn check_expressions(exprs: &[Expr], schema: &DFSchema, functions: &Functions) -> Result<()> {
+    let mut subqueries = list_subqueries(exprs)?.into_iter();
     exprs.iter().try_for_each(|expr| {
-        let decoded = Expression::encode_from(expr, schema, functions)?.decode_into(functions)?;
+        let decoded = Expression::encode_from(expr, schema, functions)?.decode_into(functions, &mut subqueries)?;
         if decoded == *expr { Ok(()) } else { Err(refuse(expr.variant_name())) }
     })
 }
@@ -137,6 +141,10 @@ pub(crate) fn check_expressions(exprs: &[Expr], schema: &DFSchema, functions: &F
 /// Checks that a node would arrive as it is. Without `functions`, its expressions are assumed to.
 pub(crate) fn check_node(node: &LogicalPlan, functions: Option<&Functions>) -> Result<()> {
     let (_, exprs) = describe_node(node, &[])?;
+    // The expressions of other nodes may be evaluated outside their stage, as keys or in a final aggregate.
+    if !matches!(node, LogicalPlan::Filter(_) | LogicalPlan::Projection(_)) && !list_subqueries(&exprs)?.is_empty() {
+        return Err(refuse("a subquery"));
+    }
     let Some(functions) = functions else { return Ok(()) };
     check_columns(node.schema())?;
     check_expressions(&exprs, &*find_visible_columns(node)?, functions)
@@ -153,7 +161,12 @@ pub(crate) fn encode_plan(plan: &LogicalPlan, stages: &[Arc<Stage>], functions: 
         nodes.extend(encode_plan(input, stages, functions)?);
     }
     let ((operator, exprs), schema) = (describe_node(plan, stages)?, find_visible_columns(plan)?);
+    let find_stage = |value: &Subquery| {
+        let input = find_extension::<StageInput>(&value.subquery).ok_or_else(|| refuse("a subquery"))?;
+        Ok(input.find_stage(stages)? as u64)
+    };
     nodes.push(Node {
+        subqueries: list_subqueries(&exprs)?.iter().map(find_stage).collect::<Result<_>>()?,
         operator: serde_json::to_string(&operator).map_err(|_| refuse("an operator"))?,
         expressions: exprs
             .iter()
@@ -238,7 +251,12 @@ impl PlanDecoder<'_> {
 
     fn decode_node(&mut self, node: &Node, stack: &mut Vec<Arc<LogicalPlan>>) -> Result<LogicalPlan> {
         let damaged = || refuse("a damaged plan");
-        let mut exprs = node.expressions.iter().map(|e| e.decode_into(self.functions)).collect::<Result<Vec<_>>>()?;
+        let mut subqueries = node.subqueries.iter().map_while(|&stage| {
+            let subquery = Arc::new(self.stages.get(stage as usize)?.output.to_plan());
+            Some(Subquery { subquery, outer_ref_columns: Vec::new(), spans: Spans::new() })
+        });
+        let exprs = node.expressions.iter().map(|expr| expr.decode_into(self.functions, &mut subqueries));
+        let mut exprs = exprs.collect::<Result<Vec<_>>>()?;
         let schema = node.columns.decode_into()?;
         let mut pop = || stack.pop().ok_or_else(damaged);
         Ok(match serde_json::from_str(&node.operator).map_err(|_| damaged())? {

@@ -31,7 +31,7 @@ const COLLECTED_ROW: f64 = 40.0;
 const BUILD_ROW: f64 = 20.0;
 const PROBE_ROW: f64 = 8.0;
 /// A row that the filter of a join drops in the scan.
-const DROPPED_ROW: f64 = 1.0;
+const DROPPED_ROW: f64 = 2.5;
 const JOINED_ROW: f64 = 8.0;
 const SORTED_ROW: f64 = 60.0;
 /// Encoding, encrypting and copying a byte, at one end.

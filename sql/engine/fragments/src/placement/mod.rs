@@ -14,13 +14,14 @@ mod join;
 mod keys;
 mod scan;
 mod slicing;
+mod subqueries;
 
 use std::sync::Arc;
 
 use datafusion::common::Result;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::execution::session_state::SessionState;
-use datafusion::logical_expr::{Expr, FetchType, Limit, LogicalPlan, SkipType, Window};
+use datafusion::logical_expr::{Expr, FetchType, Limit, LogicalPlan, SkipType, Subquery, Window};
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
 use sightline_optimizer::{NodeSize, SizeHint, estimate_sizes, rewrite_shared_queries};
@@ -29,6 +30,7 @@ use sightline_plan::protect::barrier::Barrier;
 use sightline_storage::snapshot::TenantSnapshot;
 
 use self::cost::{QUERY, STAGE, price_exchange, price_node, price_write, strip_aliases};
+use self::subqueries::list_repeated;
 use crate::codec::functions::Functions;
 use crate::codec::plan::{build_limit, check_node};
 use crate::slices::Reading;
@@ -117,6 +119,8 @@ pub(crate) struct Placer<'a> {
     pub divides_files: bool,
     /// None to assume that all expressions can be sent.
     pub functions: Option<&'a Functions>,
+    /// The scalar subqueries that several nodes of the query read.
+    pub repeated: &'a [Subquery],
 }
 
 impl Placer<'_> {
@@ -141,12 +145,13 @@ impl Placer<'_> {
             Ok(placed.plan)
         })?;
         let size = estimate_sizes(self.ctx, self.state, &plan, DEPTH_MAX);
-        let Some(spread) = Placer { divides_files: true, ..*self }.place_node(&plan, &size, &[], DEPTH_MAX)?.spread
+        let placer = Placer { repeated: &list_repeated(&plan)?, ..*self };
+        let Some(spread) = Placer { divides_files: true, ..placer }.place_node(&plan, &size, &[], DEPTH_MAX)?.spread
         else {
             return Ok(None);
         };
         let written = self.add_exchange(spread, Exchange::Gather, Traffic { rows: 0.0, ..(&size).into() });
-        let (gathered, writing) = (self.place_node(&plan, &size, &[], DEPTH_MAX)?.home, price_write(&size));
+        let (gathered, writing) = (placer.place_node(&plan, &size, &[], DEPTH_MAX)?.home, price_write(&size));
         let gains = written.cost + writing / (self.nodes as f64) < (gathered.cost + writing) * GAIN_MIN;
         stages.extend(written.stages);
         Ok((stages.len() <= STAGES_MAX && (self.is_forced || (gains && size.rows >= WRITTEN_ROWS_MIN)))
@@ -154,7 +159,8 @@ impl Placer<'_> {
     }
 
     fn place_query(&self, plan: &LogicalPlan, depth: usize) -> Result<Candidate> {
-        Ok(self.place_node(plan, &estimate_sizes(self.ctx, self.state, plan, depth), &[], depth)?.home)
+        let placer = Placer { repeated: &list_repeated(plan)?, ..*self };
+        Ok(placer.place_node(plan, &estimate_sizes(self.ctx, self.state, plan, depth), &[], depth)?.home)
     }
 
     /// `wanted` are the positions of the columns that later operators join or group by.
@@ -168,26 +174,30 @@ impl Placer<'_> {
         let inputs = node.inputs().into_iter().zip(&size.inputs).zip(slicing::list_wanted_keys(node, wanted));
         let inputs = inputs.map(|((input, size), wanted)| self.place_node(input, size, &wanted, depth - 1));
         let inputs = inputs.collect::<Result<Vec<_>>>()?;
-        let (own, subqueries) = self.place_subqueries(node, depth - 1)?;
-        let (mut others, mut whole) = (Vec::new(), self.repeat_node(node, size, &inputs, work)?);
+        let own = self.place_subqueries(node, depth - 1)?;
+        let (mut others, mut whole) = (Vec::new(), None);
+        if let Some(sent) = self.broadcast_subqueries(node, &own)? {
+            whole = self.repeat_node(&sent.node, size, &inputs, work)?;
+            if inputs.iter().any(|input| input.spread.is_some()) {
+                others = self.spread_node(&sent.node, size, &inputs, work)?;
+            }
+            others.iter_mut().chain(&mut whole).for_each(|candidate| sent.add_stages(candidate));
+        }
         let mut at_home = match node {
             LogicalPlan::TableScan(scan) => {
                 let scans = self.place_scan(node, scan, size, wanted)?;
                 (others, whole) = (scans.spread, scans.whole);
                 [scans.home.clone(), scans.home]
             }
-            LogicalPlan::Join(join) => self.join_at_home(&own, join, size, &inputs)?,
+            LogicalPlan::Join(join) => self.join_at_home(&own.node, join, size, &inputs)?,
             _ => [
-                combine(&own, inputs.iter().map(|input| input.direct.clone()).collect(), work, false)?,
-                combine(&own, inputs.iter().map(|input| input.home.clone()).collect(), work, false)?,
+                combine(&own.node, inputs.iter().map(|input| input.direct.clone()).collect(), work, false)?,
+                combine(&own.node, inputs.iter().map(|input| input.home.clone()).collect(), work, false)?,
             ],
         };
         for candidate in &mut at_home {
             candidate.cost += if self.is_forced { FORCED_PENALTY } else { 0.0 };
-            candidate.stages.extend(subqueries.iter().cloned());
-        }
-        if inputs.iter().any(|input| input.spread.is_some()) {
-            others = self.spread_node(node, size, &inputs, work)?;
+            own.add_stages(candidate);
         }
         // Those that end at the home have a gather already.
         let (spread, gathered): (Vec<_>, Vec<_>) = others.into_iter().partition(|other| other.is_spread);
@@ -238,21 +248,6 @@ impl Placer<'_> {
             LogicalPlan::Aggregate(aggregate) => aggregate::is_answered_by_statistics(aggregate),
             _ => false,
         })
-    }
-
-    /// Each subquery that is left runs once, and is a query of its own. Returns the node that reads them, and their stages.
-    fn place_subqueries(&self, node: &LogicalPlan, depth: usize) -> Result<(LogicalPlan, Vec<Arc<Stage>>)> {
-        let mut stages = Vec::new();
-        let place = |subquery: LogicalPlan| {
-            let LogicalPlan::Subquery(mut subquery) = subquery else { return Ok(Transformed::no(subquery)) };
-            if subquery.outer_ref_columns.is_empty() && !matches!(node, LogicalPlan::TableScan(_)) {
-                let placed = Placer { divides_files: false, ..*self }.place_query(&subquery.subquery, depth)?;
-                subquery.subquery = Arc::new(placed.plan);
-                stages.extend(placed.stages);
-            }
-            Ok(Transformed::yes(LogicalPlan::Subquery(subquery)))
-        };
-        Ok((node.clone().map_subqueries(place)?.data, stages))
     }
 
     /// The ways to run a node on all nodes. One of its inputs can be spread.
