@@ -174,7 +174,7 @@ class Loopback:
 
 
 class Node(Server):
-    """Has `connect` and `http` like a Server. Changes of `settings` and `environment` apply at its next start."""
+    """Has `connect` and `http` like a Server. Its next start takes `program`, `settings` and `environment`."""
 
     FLAGS = ()
 
@@ -184,7 +184,7 @@ class Node(Server):
         self.data, self.log = cluster.folder / f"node-{number}", cluster.folder / f"node-{number}.log"
         self.settings = cluster.settings | settings
         self.environment = cluster.environment | (environment or {})
-        self.seeds = []
+        self.program, self.seeds = cluster.program, []
         self.log.touch()
 
     def __repr__(self):
@@ -208,7 +208,7 @@ class Node(Server):
         settings = {f"SIGHTLINE_{key.upper()}": str(value) for key, value in self.settings.items()}
         self._log_start = self.log.stat().st_size
         with self.log.open("a") as log:
-            command = [*self.prefix, *self.cluster.program, *arguments, "--data-dir", self.data]
+            command = [*self.prefix, *self.program, *arguments, "--data-dir", self.data]
             environment = inherited | settings | self.environment
             return spawn(command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
