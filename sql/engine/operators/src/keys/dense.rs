@@ -32,6 +32,8 @@ pub(crate) struct DenseIndex {
     slots: Vec<u32>,
     /// The slot of each row of the last batch.
     codes: Vec<u32>,
+    /// How many slots the last rebuild needed, if it failed only because it was allowed fewer.
+    pub(super) wanted_slots: Option<usize>,
 }
 
 impl DenseIndex {
@@ -64,6 +66,7 @@ impl DenseIndex {
         batch: &[Column],
         slots_max: usize,
     ) -> bool {
+        self.wanted_slots = None;
         let mut ranges = Vec::new();
         for (old, new) in stored.iter().zip(batch) {
             let has_nulls = old.nulls.is_some() || new.nulls.is_some();
@@ -85,6 +88,7 @@ impl DenseIndex {
         }
         let bits: u32 = ranges.iter().map(|range| range.bits).sum();
         if bits > BITS_MAX || 1 << bits > slots_max {
+            self.wanted_slots = (bits <= BITS_MAX).then(|| 1 << bits);
             return false;
         }
         (self.ranges, self.slots) = (ranges, vec![EMPTY; 1 << bits]);

@@ -71,6 +71,10 @@ impl HashIndex {
         self.slots.capacity() * size_of::<u32>()
     }
 
+    pub(super) fn clear(&mut self) {
+        self.slots = Vec::new();
+    }
+
     /// Makes room for `more` rows. A new index then also covers the rows that are stored already.
     pub(crate) fn reserve(&mut self, stored: &KeyRows, more: usize) {
         let needed = (2 * (stored.len() + more)).max(2).next_power_of_two();

@@ -74,6 +74,8 @@ pub(crate) struct KeyTable {
     codes: CodeIndex,
     rebuilds: usize,
     rows_read: usize,
+    /// The array is tried again from so many rows on, since the first batches were too short to pay for it.
+    retry_from: Option<usize>,
     index: HashIndex,
     /// The rows of the last batch.
     batch: KeyRows,
@@ -89,6 +91,7 @@ impl KeyTable {
             codes: CodeIndex::default(),
             rebuilds: 0,
             rows_read: 0,
+            retry_from: None,
             index: HashIndex::new(seed),
             batch: KeyRows::with_capacity(layout.width(), 0),
             repeats: Backoff::default(),
@@ -128,14 +131,21 @@ impl KeyTable {
         groups: &mut Vec<usize>,
     ) -> Result<bool> {
         self.rows_read += rows;
+        let is_retry = self.retry_from.take_if(|from| *from <= self.rows_read).is_some();
+        if is_retry {
+            self.dense = Some(DenseIndex::default());
+        }
         if self.intern_dense(columns, rows, groups)? {
+            self.index.clear();
             return Ok(true);
         }
-        if self.dense.is_some() && self.len() >= flush_from {
+        if self.dense.is_some() && !is_retry && self.len() >= flush_from {
             return Ok(false);
         }
         // The hash index picks up the keys that are already stored when it is first sized.
-        (self.dense, self.texts) = (None, Vec::new());
+        if let Some(dense) = self.dense.take() {
+            (self.retry_from, self.texts) = (dense.wanted_slots.map(|slots| slots / SLOTS_PER_ROW), Vec::new());
+        }
         if columns.iter().any(|column| column.long_strings().is_some()) && self.repeats.is_due() {
             self.intern_repeated(columns, rows, groups)?;
         } else {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray, DictionaryArray, StringViewArray, UInt16Array};
+use arrow::array::{ArrayRef, AsArray, DictionaryArray, Int64Array, StringViewArray, UInt16Array};
 use arrow::datatypes::{DataType, Field};
 use arrow::row::{RowConverter, SortField};
 use proptest::prelude::*;
@@ -52,6 +52,23 @@ proptest! {
         }
         prop_assert_eq!(layout.decode(&table.into_rows(), &found)?, batch.columns());
     }
+}
+
+#[test]
+fn short_first_batches_do_not_rule_out_the_array() {
+    let layout = Arc::new(Layout::new(&[Arc::new(Field::new("", DataType::Int64, false))]).unwrap());
+    let (mut table, mut groups) = (KeyTable::new(layout, 0), Vec::new());
+    let mut intern = |keys: Vec<i64>| {
+        let (rows, keys) = (keys.len(), Arc::new(Int64Array::from(keys)) as ArrayRef);
+        assert!(table.intern(&Column::from_arrays(&[keys]).unwrap(), rows, usize::MAX, &mut groups).unwrap());
+        (groups.clone(), table.is_dense())
+    };
+    let list_keys = |count| Vec::from_iter((0..count).map(|n| n * 7919 % 500_000));
+    assert_eq!(intern(list_keys(100)), (Vec::from_iter(0..100), false));
+    assert_eq!(intern(list_keys(5000)), (Vec::from_iter(0..5000), true));
+    assert_eq!(intern(list_keys(6000)), (Vec::from_iter(0..6000), true));
+    // The hash index takes over again, with the keys that came meanwhile.
+    assert_eq!(intern(vec![i64::MAX, 5999 * 7919 % 500_000]), (vec![6000, 5999], false));
 }
 
 #[test]
