@@ -33,12 +33,12 @@ def fetch_rows(connection: Any, sql: str) -> Any:
     return connection.execute(sql, prepare=False).fetchall()
 
 
-def compare_servers(ours: Any, theirs: Any) -> None:
+def compare_servers(ours: Any, theirs: Any, setup: str, name: str) -> list[float]:
     for connection in (ours, theirs):
-        for statement in SETUP.split(";\n"):
+        for statement in setup.split(";\n"):
             connection.execute(statement)
     ratios = []
-    for number, query in chosen(answers.read(HERE / "ranges/queries.sql", {})).items():
+    for number, query in chosen(answers.read(HERE / name / "queries.sql", {})).items():
         runs = [partial(fetch_rows, connection, query.text) for connection in (ours, theirs)]
         if not answers.equal(runs[0](), runs[1]()):
             raise SystemExit(f"bench: the answers to q{number} differ")
@@ -46,17 +46,18 @@ def compare_servers(ours: Any, theirs: Any) -> None:
         own, peer = (statistics.median(times) for times in zip(*rounds, strict=True))
         print(f"q{number}: {own * 1000:.1f} ms to {peer * 1000:.1f} ms, {own / peer:.2f}; {load()}", flush=True)
         ratios.append(own / peer)
-    verdict("the worst range join to PostgreSQL", max(ratios), 0.3)
+    return ratios
 
 
-def main() -> None:
+def compare_with_postgres(setup: str, name: str) -> list[float]:
+    """Returns the ratio of each query in the folder `name`."""
     ours = Sightline()
     try:
         with Postgres() as postgres, closing(postgres.connect()) as connection:
-            compare_servers(ours.connection, connection)
+            return compare_servers(ours.connection, connection, setup, name)
     finally:
         ours.stop()
 
 
 if __name__ == "__main__":
-    main()
+    verdict("the worst range join to PostgreSQL", max(compare_with_postgres(SETUP, "ranges")), 0.3)

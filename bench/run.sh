@@ -14,7 +14,7 @@ case ${1:-} in
 http) script=http_api ;;
 tpch | groups | analyst | collation | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
 ingest | dml | foreign_keys | disk | fresh | connect | point | dashboard | application | ageing | catalog | watch | cluster | campaign | encryption | erasure) ;;
-periods | ranges | functions | parts) ;;
+periods | ranges | subqueries | functions | parts) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
 sources) packages+=(confluent-kafka) ;;
@@ -34,6 +34,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'logs    searches, counts and extractions over 2 million log lines, beside chDB and DuckDB'
     echo 'periods reports by calendar periods and an export beside DuckDB, and the refresh of a rollup; or name the parts'
     echo 'ranges  joins on BETWEEN and other inequalities, beside PostgreSQL 15'
+    echo 'subqueries  correlated and quantified subqueries for many rows, beside PostgreSQL 15'
     echo 'functions scalar functions over a million rows, one by one, beside DuckDB'
     echo 'funnel  funnels over 100 million events of a million users, beside chDB; all answers are compared'
     echo 'optimize OPTIMIZE TABLE of rows loaded in key order and in time order, beside the time of loading them; or name the parts'

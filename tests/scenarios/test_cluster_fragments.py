@@ -72,6 +72,8 @@ WITH_SUBQUERIES = [
     "SELECT note, sum(id) FROM sales WHERE note <> (SELECT upper(min(city)) FROM shops) || shop GROUP BY 1 ORDER BY 1",
     "SELECT count(*) FROM sales WHERE shop IS DISTINCT FROM (SELECT shop FROM shops WHERE city = 'Rome' LIMIT 1)",
     "SELECT id, (SELECT count(*) FROM shops) * id - (SELECT min(id) FROM sales) FROM sales ORDER BY 2 LIMIT 3",
+    "SELECT sum(id - (SELECT min(id) FROM sales)), max(id) FILTER (WHERE id > (SELECT count(*) FROM shops)) FROM sales",
+    "SELECT count(*) FROM sales WHERE shop >= ALL (SELECT shop FROM shops)",
     """SELECT count(*), count(city) FROM (SELECT * FROM sales WHERE id < (SELECT avg(id) FROM sales
        WHERE price < (SELECT avg(price) FROM sales))) s FULL JOIN shops USING (shop)""",
 ]

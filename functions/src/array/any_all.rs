@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, Datum, UInt32Array};
+use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, Datum, ListArray, UInt32Array};
 use arrow::compute::kernels::cmp;
 use arrow::compute::kernels::comparison::like;
 use arrow::compute::{cast, not, take};
@@ -15,10 +15,12 @@ use datafusion_expr::{ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, Scalar
 use sightline_types::function_error::FunctionError;
 
 use self::Comparison::{Eq as Equal, Greater, GreaterEq, ILike, Less, LessEq, Like, NotEq, NotILike, NotLike, Regex};
+use super::constant_table::{COMPARE, ConstantTable};
 use super::elements::Elements;
 use super::matching::match_list;
 use super::polymorphic::{base, common, item, list_of, unknown, with_base};
 use crate::comparable::{comparable_values, is_plain};
+use crate::interrupt::check_stop;
 use crate::numeric::{NUMERIC, fits_one_decimal, left_open};
 use crate::text::{match_texts, matches_bytes, regex_matches};
 use crate::udf::shown;
@@ -99,6 +101,9 @@ fn like_bytes(values: &ArrayRef, patterns: &ArrayRef) -> Result<BooleanArray> {
 
 /// Longer constant arrays are searched by one function, since the optimizer is slow on a list of that many literals.
 const LIST_ITEMS_MAX: usize = 499;
+
+/// With fewer rows or items, comparing all pairs is as fast as hashing the items.
+const HASHED_MIN: usize = 16;
 
 const fn regex(insensitive: bool, negated: bool) -> Comparison {
     Regex { insensitive, negated }
@@ -203,6 +208,11 @@ impl ScalarUDFImpl for OverArray {
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
+        if let [ColumnarValue::Array(values), ColumnarValue::Scalar(ScalarValue::List(list))] = &args.args[..]
+            && let Some(answers) = self.look_up(values, list)?
+        {
+            return Ok(ColumnarValue::Array(Arc::new(answers)));
+        }
         let constant = args.args.iter().all(|a| matches!(a, ColumnarValue::Scalar(_)));
         let rows = if constant { 1 } else { args.number_rows };
         let answers = crate::broadcast::call_with_arrays(&args.args, rows, &|arrays, rows| {
@@ -277,6 +287,23 @@ impl OverArray {
             }
         }
     }
+
+    /// Searches an array that all rows share, such as a subquery's, by hashing. Returns none where that does not apply.
+    fn look_up(&self, values: &ArrayRef, list: &ListArray) -> Result<Option<BooleanArray>> {
+        let is_search = matches!((self.comparison, self.any), (Equal, true) | (NotEq, false));
+        if !is_search || list.is_null(0) || values.len().min(list.value(0).len()) < HASHED_MIN {
+            return Ok(None);
+        }
+        let items = list.value(0);
+        if items.data_type().is_nested() || items.data_type().is_null() || items.data_type() != values.data_type() {
+            return Ok(None);
+        }
+        check_stop()?;
+        let table = ConstantTable::new(&COMPARE.to_string(), &[Equal], &[items])?;
+        let found = table.match_any(std::slice::from_ref(values))?;
+        Ok(Some(if self.any { found } else { not(&found)? }))
+    }
+
     /// Compares each row's value with each of its elements at once, and then sums a row up.
     fn answers(&self, x: &ArrayRef, list: &ArrayRef, rows: usize) -> Result<BooleanArray> {
         let elements = Elements::new(list)?;

@@ -9,6 +9,7 @@ use sightline_passes::interrupt::{Check, run_with_check};
 use sightline_passes::optimize::cooperative::add_interrupt_points;
 use sightline_types::error::Result;
 
+use crate::subquery::deferred_errors::defer_subquery_errors;
 use crate::subquery::materialized_cte::bind_checks;
 
 fn build_check(ctx: &QueryContext) -> Check {
@@ -16,7 +17,7 @@ fn build_check(ctx: &QueryContext) -> Check {
     Arc::new(move || limits.check())
 }
 
-/// Prepares a plan to be stopped while it runs, by a cancel request or a limit of the statement.
+/// Prepares a plan to be stopped while it runs: by a cancel request, a limit of the statement, or a failed subquery that a row needs.
 ///
 /// # Errors
 /// Those of rebuilding the plan.
@@ -25,7 +26,7 @@ pub fn make_interruptible(
     plan: Arc<dyn ExecutionPlan>,
 ) -> datafusion::common::Result<Arc<dyn ExecutionPlan>> {
     bind_checks(&plan, || build_check(ctx));
-    add_interrupt_points(plan, || build_check(ctx))
+    add_interrupt_points(defer_subquery_errors(plan)?, || build_check(ctx))
 }
 
 /// Runs synchronous work. Some steps take an error for "unknown", so the result of interrupted work is never used.

@@ -51,7 +51,7 @@ impl Outer {
     }
 
     /// Whether the expression, in the subquery, is it.
-    fn is(&self, expr: &Expr) -> bool {
+    pub fn is(&self, expr: &Expr) -> bool {
         match (self, expr) {
             (Outer::Column(_, mine), Expr::OuterReferenceColumn(_, column)) => mine == column,
             (Outer::Parameter(mine), Expr::Placeholder(parameter)) => mine.id == parameter.id,

@@ -30,7 +30,11 @@ pub(super) fn list_branches(expr: &mut Expr) -> Vec<&mut Expr> {
 /// Whether a scalar subquery may return several rows, or divides, converts text or makes a set. Overflow is too rare
 /// to give up the plan cache for, which keeps no plan with a subquery that runs by itself.
 pub(super) fn may_fail(plan: &LogicalPlan) -> Result<bool> {
-    Ok(!has_one_row(plan)? || has_operation(plan, |part| is_partial(part) || is_partial_set(part))?)
+    Ok(!has_one_row(plan)? || has_partial_operation(plan)?)
+}
+
+pub(super) fn has_partial_operation(plan: &LogicalPlan) -> Result<bool> {
+    has_operation(plan, |part| is_partial(part) || is_partial_set(part))
 }
 
 /// Whether it makes a series whose step could be zero, or takes apart JSON that could have another shape.

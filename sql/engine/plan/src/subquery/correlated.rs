@@ -1,8 +1,8 @@
 //! Subqueries that DataFusion can't turn into a join, or turns into one that forgets NULLs.
 //!
 //! DataFusion joins a correlated subquery to its outer query only if it is one aggregate under equalities. Any other is
-//! run here once for each distinct combination of the outer values: right for every query, and meant for small ones, as
-//! clients ask of the system catalog.
+//! run here once for each distinct combination of the outer values, which is right for every query. If many are asked for,
+//! an [`AnswerIndex`] takes over where it can.
 //!
 //! `x IN (SELECT …)` that is a condition of WHERE by itself becomes a join that knows NULLs. Anywhere else, below OR or IS
 //! NULL or in a select list, it would be true or false and never unknown: there it is looked up in a set of the
@@ -13,13 +13,14 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
 
 use arrow::array::{Array, ArrayRef, ListArray, StructArray, new_empty_array};
 use arrow::buffer::OffsetBuffer;
 use arrow::compute::{cast, concat};
 use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
-use datafusion::common::{Column, DFSchema, JoinType, Result, exec_err};
+use datafusion::common::{Column, DFSchema, DataFusionError, JoinType, Result, exec_err};
 use datafusion::execution::SendableRecordBatchStream;
 use datafusion::execution::memory_pool::MemoryConsumer;
 use datafusion::logical_expr::async_udf::{AsyncScalarUDF, AsyncScalarUDFImpl};
@@ -46,14 +47,16 @@ use sightline_passes::walk::{Walk, WalkNested};
 use sightline_types::error::{Error, SqlState};
 use tokio::sync::OnceCell;
 
+use super::answer_index::{AnswerIndex, Call, Match};
 use super::conditional::{is_conditional, list_branches, may_fail, may_fail_for_row};
+use super::extremes::compare_with_extremes;
 use super::in_subquery::Membership;
 use crate::effects::{expr_acts, plan_acts};
 
 /// Puts functions in the place of such subqueries.
 pub(crate) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_types::error::Result<LogicalPlan> {
     let rewritten = plan.transform_up_nested(|node| {
-        let node = match super::select_list::plain(node)? {
+        let node = match simplify_subqueries(node)? {
             LogicalPlan::Filter(filter) => {
                 return super::common_keys::factor_out(filter).transform_data(|filter| {
                     let LogicalPlan::Filter(filter) = filter else { return Ok(Transformed::no(filter)) };
@@ -75,7 +78,7 @@ pub(crate) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_t
             let is_guarded = aggregates && has_subquery(&expr)? && expr.exists(|e| Ok(is_conditional(e)))?;
             let done = defer_failing(ctx, expr, &schema)?.transform_up(|e| match e {
                 // No join can stand in these. A subquery moves below, where it would run for all rows, unless it has a guard.
-                e if aggregates => below(ctx, e, &schema, (!is_guarded).then_some(&mut calls)),
+                e if aggregates => below(ctx, e, &schema, is_guarded, &mut calls),
                 Expr::ScalarSubquery(subquery) if stays_whole && is_correlated(&subquery)? => {
                     Dependent::value_of(ctx, subquery, &schema).map(Transformed::yes)
                 }
@@ -87,6 +90,15 @@ pub(crate) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_t
         node.map_data(|node| with_calls(node, calls))
     });
     rewritten.map(|t| t.data).map_err(from_datafusion)
+}
+
+fn simplify_subqueries(node: LogicalPlan) -> Result<LogicalPlan> {
+    let stop =
+        |expr: &Expr| Ok(if has_subquery(expr)? { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue });
+    if node.apply_expressions(stop)? != TreeNodeRecursion::Stop {
+        return Ok(node);
+    }
+    super::select_list::plain(node).and_then(compare_with_extremes)
 }
 
 fn filtered(ctx: &Arc<QueryContext>, filter: Filter) -> Result<Transformed<LogicalPlan>> {
@@ -145,23 +157,36 @@ fn with_filters(ctx: &Arc<QueryContext>, mut join: Join) -> Result<Join> {
     Ok(join)
 }
 
-/// Makes a call of a subquery in an aggregate's expressions. With `calls`, it leaves the name of the column that this becomes.
+/// Makes a call of a subquery in an aggregate's expressions. What is added to `calls` leaves the name of its column.
 fn below(
     ctx: &Arc<QueryContext>,
     expr: Expr,
     schema: &DFSchema,
-    calls: Option<&mut Vec<Expr>>,
+    is_guarded: bool,
+    calls: &mut Vec<Expr>,
 ) -> Result<Transformed<Expr>> {
+    let is_constant = matches!(&expr, Expr::ScalarSubquery(subquery) if is_small_constant(subquery, is_guarded)?);
     let call = match expr {
+        _ if is_constant => scalar(ctx, expr, schema, false)?.data,
         Expr::ScalarSubquery(subquery) => Dependent::value_of(ctx, subquery, schema)?,
         Expr::Exists(exists) => Dependent::exists(ctx, exists, schema)?,
         Expr::InSubquery(_) => any(ctx, expr, schema, false)?.data,
         other => return Ok(Transformed::no(other)),
     };
-    let Some(calls) = calls else { return Ok(Transformed::yes(call)) };
+    if is_guarded && !is_constant {
+        return Ok(Transformed::yes(call));
+    }
     let name = format!("__subquery_{}", calls.len());
     calls.push(call.alias(&name));
     Ok(Transformed::yes(Expr::Column(Column::from_name(name))))
+}
+
+/// Whether a subquery may stay one in a column of all rows. Unlike a call, its value can be sent to other nodes.
+fn is_small_constant(subquery: &Subquery, is_guarded: bool) -> Result<bool> {
+    let plan = &subquery.subquery;
+    let ty = plan.schema().field(0).data_type();
+    let is_small = ty.is_primitive() || matches!(ty, DataType::Boolean | DataType::Utf8View);
+    Ok(is_small && !is_correlated(subquery)? && !plan_acts(plan)? && !(is_guarded && may_fail(plan)?))
 }
 
 /// Whether DataFusion makes a join of the condition that is right: `x IN (SELECT …)` by itself, if x is no constant. One
@@ -271,7 +296,7 @@ fn acts_with_subqueries(expr: &Expr) -> Result<bool> {
 }
 
 /// Whether the plan may answer anew each time that it runs.
-fn is_volatile(plan: &LogicalPlan) -> Result<bool> {
+pub(super) fn is_volatile(plan: &LogicalPlan) -> Result<bool> {
     let mut found = false;
     plan.apply_nested(|node| {
         found |= node.expressions().iter().any(Expr::is_volatile);
@@ -455,6 +480,8 @@ pub(super) struct Dependent {
     known: parking_lot::Mutex<(HashMap<Vec<ScalarValue>, ScalarValue>, usize)>,
     /// The answer, if it takes nothing from outside. All partitions share it.
     constant: OnceCell<ScalarValue>,
+    /// None if each run counts, or returns many rows.
+    index: Option<AnswerIndex>,
     field: FieldRef,
     signature: Signature,
 }
@@ -508,6 +535,7 @@ impl Dependent {
             is_repeated,
             known: Default::default(),
             constant: OnceCell::new(),
+            index: (of_rows && !acts && !is_repeated && answer != Answer::Rows).then(AnswerIndex::default),
             field: Arc::new(field.with_nullable(true)),
             signature: match args.len() {
                 0 => Signature::nullary(volatility),
@@ -519,13 +547,12 @@ impl Dependent {
 
     /// The subquery's answer for one row of the outer query.
     async fn value(&self, outer: &[ScalarValue]) -> Result<ScalarValue> {
-        let plan = bound(&self.plan, &self.outer, outer)?;
-        // What hung on two queries around it may hang on the nearer one alone now.
-        let plan =
-            super::lateral::rewrite(&self.ctx, plan).and_then(|p| rewrite(&self.ctx, p)).map_err(to_datafusion)?;
-        let mut rows = crate::execute::raw(&self.ctx, plan).await.map_err(to_datafusion)?;
+        let mut rows = run_subquery(&self.ctx, &self.plan, &self.outer, outer).await?;
         match self.answer {
-            Answer::Value => self.only(&mut rows).await,
+            Answer::Value => match read_only_value(&mut rows).await? {
+                Some(value) => value.cast_to(self.field.data_type()),
+                None => ScalarValue::try_new_null(self.field.data_type()),
+            },
             Answer::Exists => {
                 while let Some(batch) = rows.next().await {
                     if batch?.num_rows() > 0 {
@@ -538,22 +565,23 @@ impl Dependent {
         }
     }
 
-    async fn only(&self, rows: &mut SendableRecordBatchStream) -> Result<ScalarValue> {
-        let mut found = None;
-        while let Some(batch) = rows.next().await {
-            let batch = batch?;
-            if batch.num_rows() == 0 {
-                continue;
-            }
-            if found.is_some() || batch.num_rows() > 1 {
-                let message = "more than one row returned by a subquery used as an expression";
-                return Err(to_datafusion(Error::new(SqlState::CARDINALITY_VIOLATION, message)));
-            }
-            found = Some(ScalarValue::try_from_array(batch.column(0), 0)?);
-        }
+    /// As [`Dependent::value`], under the statement's limits.
+    async fn run(&self, outer: &[ScalarValue]) -> Result<ScalarValue> {
+        let started = Instant::now();
+        let value = self.ctx.limits.race(Box::pin(self.value(outer))).await.map_err(to_datafusion)?;
+        self.index.iter().for_each(|index| index.record_run(started.elapsed()));
+        value
+    }
+
+    async fn answer_match(&self, found: Match<'_>, args: &[ArrayRef], row: usize) -> Result<ScalarValue> {
         match found {
-            Some(value) => value.cast_to(self.field.data_type()),
-            None => ScalarValue::try_new_null(self.field.data_type()),
+            Match::Absent(shared) => {
+                shared.get_or_try_init(|| async { self.run(&read_row(args, row)?).await }).await.cloned()
+            }
+            _ if self.answer == Answer::Exists => Ok(ScalarValue::Boolean(Some(true))),
+            Match::One(value) if value.data_type() == *self.field.data_type() => Ok(value),
+            Match::One(value) => value.cast_to(self.field.data_type()),
+            Match::Several => Err(report_several_rows()),
         }
     }
 
@@ -578,6 +606,44 @@ impl Dependent {
         let offsets = OffsetBuffer::from_lengths([values.len()]);
         Ok(ScalarValue::List(Arc::new(ListArray::try_new(item.clone(), offsets, values, None)?)))
     }
+}
+
+fn read_row(columns: &[ArrayRef], row: usize) -> Result<Vec<ScalarValue>> {
+    columns.iter().map(|column| only_scalar(&column.slice(row, 1))).collect()
+}
+
+/// Starts a subquery with `values` in the place of what it takes from outside.
+pub(super) async fn run_subquery(
+    ctx: &Arc<QueryContext>,
+    plan: &LogicalPlan,
+    outer: &[Outer],
+    values: &[ScalarValue],
+) -> Result<SendableRecordBatchStream> {
+    let plan = bound(plan, outer, values)?;
+    // What hung on two queries around it may hang on the nearer one alone now.
+    let plan = super::lateral::rewrite(ctx, plan).and_then(|plan| rewrite(ctx, plan)).map_err(to_datafusion)?;
+    crate::execute::raw(ctx, plan).await.map_err(to_datafusion)
+}
+
+/// The first column of the only row, if there is one.
+pub(super) async fn read_only_value(rows: &mut SendableRecordBatchStream) -> Result<Option<ScalarValue>> {
+    let mut found = None;
+    while let Some(batch) = rows.next().await {
+        let batch = batch?;
+        if batch.num_rows() == 0 {
+            continue;
+        }
+        if found.is_some() || batch.num_rows() > 1 {
+            return Err(report_several_rows());
+        }
+        found = Some(ScalarValue::try_from_array(batch.column(0), 0)?);
+    }
+    Ok(found)
+}
+
+fn report_several_rows() -> DataFusionError {
+    let message = "more than one row returned by a subquery used as an expression";
+    to_datafusion(Error::new(SqlState::CARDINALITY_VIOLATION, message))
 }
 
 impl fmt::Debug for Dependent {
@@ -632,18 +698,28 @@ impl AsyncScalarUDFImpl for Dependent {
         // Each row gets its own copy of a value, which may be a large array.
         let reservation = MemoryConsumer::new("values of a subquery").register(&self.ctx.memory.pool());
         let mut unreserved = 0;
+        let (mut index, mut matches) = (self.index.as_ref(), None);
         for row in 0..args.number_rows {
-            let key = arrays.iter().map(|a| only_scalar(&a.slice(row, 1))).collect::<Result<Vec<_>>>()?;
-            let value = match known.get(&key).filter(|_| !self.is_repeated) {
-                Some(value) => value.clone(),
-                None => {
-                    let run =
-                        || async { self.ctx.limits.race(Box::pin(self.value(&key))).await.map_err(to_datafusion)? };
-                    let value =
-                        if key.is_empty() { self.constant.get_or_try_init(run).await?.clone() } else { run().await? };
-                    bytes += value.size() + key.iter().map(ScalarValue::size).sum::<usize>();
-                    known.insert(key, value.clone());
-                    value
+            if let Some(due) = index.take_if(|index| index.is_due()) {
+                let call = Call { ctx: &self.ctx, plan: &self.plan, outer: &self.outer, args: &arrays };
+                matches = due.find_matches(call).await;
+                index = Some(due).filter(|_| matches.is_none());
+            }
+            let value = if let Some(matches) = &matches {
+                self.answer_match(matches.get(row)?, &arrays, row).await?
+            } else {
+                let key = read_row(&arrays, row)?;
+                match known.get(&key).filter(|_| !self.is_repeated) {
+                    Some(value) => value.clone(),
+                    None => {
+                        let value = match key.is_empty() {
+                            true => self.constant.get_or_try_init(|| self.run(&key)).await?.clone(),
+                            false => self.run(&key).await?,
+                        };
+                        bytes += value.size() + key.iter().map(ScalarValue::size).sum::<usize>();
+                        known.insert(key, value.clone());
+                        value
+                    }
                 }
             };
             unreserved += crate::memory::heap_bytes(&value);

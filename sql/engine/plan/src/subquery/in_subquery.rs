@@ -21,10 +21,10 @@ use futures::TryStreamExt;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
 use sightline_macros::async_impl;
-use sightline_passes::lower::outer_references::{Outer, bound};
+use sightline_passes::lower::outer_references::Outer;
 use tokio::sync::Mutex;
 
-use crate::execute;
+use super::correlated::run_subquery;
 
 /// `x IN (SELECT …)` as a function of x and of what the subquery takes from outside. It runs once for each combination of
 /// that.
@@ -81,15 +81,10 @@ impl Membership {
     }
 
     async fn read(&self, outer: &[ScalarValue], ty: &DataType) -> Result<Values> {
-        let plan = bound(&self.plan, &self.outer, outer)?;
-        // As of a dependent subquery: what hung on two queries around it may hang on the nearer one alone now.
-        let plan = super::lateral::rewrite(&self.ctx, plan)
-            .and_then(|p| super::correlated::rewrite(&self.ctx, p))
-            .map_err(to_datafusion)?;
         let reservation = MemoryConsumer::new("IN (SELECT …)").register(&self.ctx.memory.pool());
         let converter = RowConverter::new(vec![SortField::new(ty.clone())])?;
         let (mut rows, mut has_null, mut is_empty) = (HashSet::new(), false, true);
-        let mut stream = execute::raw(&self.ctx, plan).await.map_err(to_datafusion)?;
+        let mut stream = run_subquery(&self.ctx, &self.plan, &self.outer, outer).await?;
         while let Some(batch) = stream.try_next().await? {
             let values = comparable(batch.column(0), ty)?;
             is_empty &= values.is_empty();

@@ -3,10 +3,9 @@
 use std::sync::Arc;
 
 use datafusion::common::Result;
-use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNodeRecursion};
+use datafusion::common::tree_node::{Transformed, TransformedResult};
 use datafusion::logical_expr::expr::InSubquery;
 use datafusion::logical_expr::{Expr, FetchType, LogicalPlan, Projection, SkipType, ident, lit};
-use sightline_passes::inspect::has_subquery;
 use sightline_passes::traverse::over_expressions;
 use sightline_passes::walk::Walk;
 use sightline_syntax::column_names::hide;
@@ -15,11 +14,6 @@ use super::correlated::has_namesakes;
 
 /// The node with the subqueries of its expressions so.
 pub(super) fn plain(node: LogicalPlan) -> Result<LogicalPlan> {
-    let stop =
-        |expr: &Expr| Ok(if has_subquery(expr)? { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue });
-    if node.apply_expressions(stop)? != TreeNodeRecursion::Stop {
-        return Ok(node);
-    }
     let plain = |mut expr: Expr| {
         match &mut expr {
             Expr::Exists(exists) => exists.subquery.subquery = any_row(&exists.subquery.subquery)?,
