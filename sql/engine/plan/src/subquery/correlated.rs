@@ -186,7 +186,8 @@ fn is_small_constant(subquery: &Subquery, is_guarded: bool) -> Result<bool> {
     let plan = &subquery.subquery;
     let ty = plan.schema().field(0).data_type();
     let is_small = ty.is_primitive() || matches!(ty, DataType::Boolean | DataType::Utf8View);
-    Ok(is_small && !is_correlated(subquery)? && !plan_acts(plan)? && !(is_guarded && may_fail(plan)?))
+    let must_wait = is_guarded && may_fail(plan)?;
+    Ok(is_small && !must_wait && !is_correlated(subquery)? && !plan_acts(plan)?)
 }
 
 /// Whether DataFusion makes a join of the condition that is right: `x IN (SELECT …)` by itself, if x is no constant. One

@@ -20,7 +20,7 @@ use futures::future::try_join_all;
 use sightline_context::error::from_datafusion;
 use sightline_functions::error::to_datafusion;
 use sightline_passes::walk::Walk;
-use sightline_types::error::Error;
+use sightline_types::error::{Error, SqlState};
 use tokio::sync::OnceCell;
 
 use super::correlated::read_only_value;
@@ -86,6 +86,16 @@ async fn run_link(
     if may_wait { Ok(Some(translated)) } else { Err(DataFusionError::Shared(error)) }
 }
 
+/// DataFusion takes the reading of an unset result for an internal error. Any other is the query's own.
+fn explain_error(error: DataFusionError, deferred: Option<&Error>) -> DataFusionError {
+    let Some(cause) = deferred else { return error };
+    let error = Arc::new(error);
+    match from_datafusion(DataFusionError::Shared(error.clone())).code() {
+        SqlState::INTERNAL_ERROR => to_datafusion(cause.again()),
+        _ => DataFusionError::Shared(error),
+    }
+}
+
 impl DisplayAs for DeferringExec {
     fn fmt_as(&self, format: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.eager.fmt_as(format, f)
@@ -128,7 +138,7 @@ impl ExecutionPlan for DeferringExec {
                 Outcome::Ready(deferred) => deferred.clone(),
                 Outcome::Failed(error) => return Err(DataFusionError::Shared(error.clone())),
             };
-            let explain = move |error| deferred.as_ref().map_or(error, |cause| to_datafusion(cause.again()));
+            let explain = move |error| explain_error(error, deferred.as_deref());
             Ok(eager.input().execute(partition, task).map_err(&explain)?.map_err(explain))
         };
         Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), futures::stream::once(started).try_flatten())))
