@@ -1,9 +1,11 @@
 # Build it from the repository's root: docker build --file packaging/Dockerfile --tag sightline .
 
 # packaging/publish.sh replaces this stage with the content of a tarball.
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends libclang-dev nodejs npm python3
+    && apt-get install --yes --no-install-recommends libclang-dev python3
+COPY --from=node:26-bookworm-slim /usr/local/bin /usr/local/bin
+COPY --from=node:26-bookworm-slim /usr/local/lib/node_modules /usr/local/lib/node_modules
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry \

@@ -26,7 +26,7 @@ jobs:
     timeout-minutes: 180
     container:
       # Debian 12 has the packages that the tests need, such as postgresql-15.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Tests kill servers, whose orphans need an init, and attach strace. Chromium needs shared memory.
       options: --init --cap-add SYS_PTRACE --shm-size 2g
       # A runner promises 14 GB of disk. `./dev clean --runner` empties these.
@@ -45,6 +45,9 @@ jobs:
         with:
           path: ~/.cache/sightline/rocksdb
           key: rocksdb-bookworm-${{ runner.arch }}-${{ hashFiles('storage/rocksdb/**') }}
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       - run: ./dev test
       - if: failure()
         uses: actions/upload-artifact@v4
@@ -67,11 +70,14 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 180
     # The binary needs no newer glibc than that of the image.
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       - run: ./dev dist
       - uses: actions/upload-artifact@v4
         with:

@@ -34,7 +34,7 @@ fn build_console(out: &str) -> io::Result<PathBuf> {
         println!("cargo::rerun-if-changed={source}");
     }
     if Command::new("npm").arg("--version").stdout(Stdio::null()).status().is_err() {
-        return Err(io::Error::other("npm was not found. Install Node.js 18 or newer with npm, and build again."));
+        return Err(io::Error::other("npm was not found. Install Node.js 26 or newer with npm, and build again."));
     }
     Ok(run_script(&["--in", out])?.trim_end().into())
 }

@@ -39,10 +39,10 @@ def read_compilations(log: Path, step: Step) -> list[Call]:
 def find_script_runs(output: Path, step: Step, since: float) -> list[Call]:
     """No wrapper sees a build script, so its duration stands for its CPU time."""
     calls = []
-    for stamp in output.glob("build/*/invoked.timestamp"):
+    for stamp in output.glob("build/*/*/run/invoked.timestamp"):
         with suppress(FileNotFoundError):
             if (start := stamp.stat().st_mtime) >= since:
-                package = stamp.parent.name.rpartition("-")[0]
+                package = stamp.parents[2].name
                 call = Call(Unit(package, "", "build_script_build", "run"), step.profile, start)
                 calls.append(call)
                 if (end := stamp.with_name("root-output").stat().st_mtime) >= start:

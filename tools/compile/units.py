@@ -97,9 +97,9 @@ def read_graph(step: Step) -> Graph:
 def find_unbuilt_units(graph: Graph, output: Path) -> set[Unit]:
     """The units that have no fingerprint, which cargo writes after a success."""
     built: dict[tuple[str, str], list[str]] = {}
-    for path in output.glob(".fingerprint/*/*.json"):
+    for path in output.glob("build/*/*/fingerprint/*.json"):
         kind = path.name.partition("-")[0]
-        key = path.parent.name.rpartition("-")[0], kind if kind in ("test", "run") else "build"
+        key = path.parents[2].name, kind if kind in ("test", "run") else "build"
         built.setdefault(key, []).append(path.stem.replace("-", "_"))
     return {
         unit

@@ -93,8 +93,10 @@ class PublishTest(unittest.TestCase):
             subprocess.run(command, env=os.environ | {"RUNNER_ENVIRONMENT": kind}, capture_output=True, check=True)
             self.assertEqual(len(list((self.root / "unused").rglob("*"))), left)
 
-    def test_workflow_runs_only_dev_with_our_version_of_rust(self):
+    def test_workflow_runs_only_dev_with_our_versions_of_rust_and_node(self):
         workflow = (REPOSITORY / ".github/workflows/ci.yml").read_text()
         self.assertEqual(set(re.findall(r"\brun: (\S+)", workflow)), {"./dev"})
         version = tomllib.loads((REPOSITORY / "Cargo.toml").read_text())["workspace"]["package"]["rust-version"]
         self.assertEqual(set(re.findall(r"rust:(\S+)-bookworm", workflow)), {version})
+        node = re.search(r"^node_min=(\d+)$", (REPOSITORY / "dev").read_text(), re.M)[1]
+        self.assertEqual(set(re.findall(r"node-version: (\S+)", workflow)), {node})

@@ -1,6 +1,4 @@
 // Prints an endpoint's rows whenever they change, until Ctrl-C. See docs/clients.md.
-// Browsers and Node.js 22 have WebSocket built in, and need no import.
-import WebSocket from "ws";
 
 const { API_URL, API_KEY } = process.env;
 const socket = new WebSocket(API_URL.replace(/^http/, "ws").replace("/api/v1/tenants/", "/ws/"));

@@ -70,6 +70,10 @@ impl Tls {
 
     #[boxed]
     pub async fn build_config(&self) -> Result<Arc<ClientConfig>> {
+        #[expect(
+            deprecated,
+            reason = "ring has no post-quantum key exchange, but it is our only library of cryptography"
+        )]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let algorithms = provider.signature_verification_algorithms;
         let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();

@@ -276,7 +276,7 @@ impl Sketch {
             thinning,
             blended: false,
             days: (mark == Mark::Calendar).then(|| Calendar {
-                zone: Some(spec.zone).filter(|_| layer.kind(X) == Some(Kind::Instant)),
+                zone: (layer.kind(X) == Some(Kind::Instant)).then_some(spec.zone),
                 locale: Locale::En,
             }),
             groups: [Facet, XEnd, Color].into_iter().filter(|of| layer.has(*of) && !(*of == Color && shaded)).collect(),
@@ -355,7 +355,7 @@ impl Sketch {
             self.layer.fields.iter().for_each(|(channel, _)| bytes.extend(row[*channel].to_le_bytes()));
             bytes.extend(row.weight.to_le_bytes());
         }
-        self.labels.iter().for_each(|label| bytes.extend(label.bytes().chain([b'\n'])));
+        self.labels.iter().for_each(|label| bytes.extend(label.bytes().chain(*b"\n")));
         bytes
     }
 

@@ -39,13 +39,13 @@ pub(crate) fn hashed(bytes: &[u8], seed: u64) -> u64 {
         state[1] = state[1].wrapping_add(seed as u32);
         mix(&mut state);
     }
-    let mut blocks = bytes.chunks_exact(12);
-    for block in &mut blocks {
+    let (blocks, rest) = bytes.as_chunks::<12>();
+    for block in blocks {
         add(&mut state, block, 0);
         mix(&mut state);
     }
     // The last byte of the third word is left to the length.
-    add(&mut state, blocks.remainder(), 1);
+    add(&mut state, rest, 1);
     finish(&mut state);
     (u64::from(state[1]) << 32) | u64::from(state[2])
 }

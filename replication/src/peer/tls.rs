@@ -71,6 +71,10 @@ impl Tls {
         let chain = vec![leaf.signed_by(&leaf_key, &Issuer::new(authority, authority_key))?.der().clone()];
         let leaf_key = PrivateKeyDer::Pkcs8(leaf_key.serialize_der().into());
 
+        #[expect(
+            deprecated,
+            reason = "ring has no post-quantum key exchange, but it is our only library of cryptography"
+        )]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider)).build()?;

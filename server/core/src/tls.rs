@@ -58,7 +58,9 @@ fn build_acceptor(config: &Config, protocol: &[u8]) -> Result<Option<TlsAcceptor
     let key_der = PrivateKeyDer::from_pem_file(&key)
         .map_err(|e| invalid(format!("cannot read a private key from \"{}\": {e}", key.display())))?;
     let versions = if config.tls_min_version == TlsVersion::V12 { OLD_TOO } else { ONLY_NEW };
-    let mut settings = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    #[expect(deprecated, reason = "ring has no post-quantum key exchange, but it is our only library of cryptography")]
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let mut settings = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(versions)
         .and_then(|b| b.with_no_client_auth().with_single_cert(chain, key_der))
         .map_err(|e| invalid(format!("\"{}\" and \"{}\" are of no use: {e}", certificate.display(), key.display())))?;

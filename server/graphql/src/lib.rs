@@ -125,7 +125,7 @@ async fn run_operation(
     }
     let wanted = roots.iter().map(|root| root.name.clone()).collect::<HashSet<_>>();
     let is_inspected = wanted.contains("__schema") || wanted.contains("__type");
-    let schema = Box::pin(build_schema(&mut session, Some(&wanted).filter(|_| !is_inspected), str::to_string)).await?;
+    let schema = Box::pin(build_schema(&mut session, (!is_inspected).then_some(&wanted), str::to_string)).await?;
     // It counts the memory of the results, so it lives until they are written.
     let runner = Arc::new(Runner::new(call, session, &roots));
     let mut response = Box::pin(schema.execute(request.data(Arc::clone(&runner)))).await;

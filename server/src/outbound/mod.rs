@@ -151,16 +151,31 @@ impl Outbound {
             self.guard.check(address).map_err(|e| failure(&e))?;
         }
         let client = self.http.get_or_try_init(|| async {
+            // reqwest's own verifier would refuse even plain HTTP on a system without certificates.
+            let mut tls = configure_tls().await?;
+            tls.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
             // A proxy or a redirect would go round the guard.
             let client = Client::builder()
+                .tls_backend_preconfigured(tls)
                 .no_proxy()
                 .redirect(redirect::Policy::none())
                 .dns_resolver(Arc::new(self.guard.clone()));
-            let client = client.user_agent(concat!("sightline/", env!("CARGO_PKG_VERSION")));
-            tokio::task::spawn_blocking(|| client.build()).await.map_err(|e| failure(&e))?.map_err(http_failure)
+            client.user_agent(concat!("sightline/", env!("CARGO_PKG_VERSION"))).build().map_err(http_failure)
         });
         Ok(client.await?.request(method, url))
     }
+}
+
+/// Trusts the system's certificates.
+async fn configure_tls() -> Result<rustls::ClientConfig, Failure> {
+    let certificates =
+        tokio::task::spawn_blocking(rustls_native_certs::load_native_certs).await.map_err(|e| failure(&e))?;
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add_parsable_certificates(certificates.certs);
+    #[expect(deprecated, reason = "ring has no post-quantum key exchange, but it is our only library of cryptography")]
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let config = rustls::ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    Ok(config.map_err(fail_permanently)?.with_root_certificates(roots).with_no_client_auth())
 }
 
 fn timeout_of(channel: &Endpoint) -> Duration {

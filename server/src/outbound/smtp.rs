@@ -182,16 +182,7 @@ async fn start_tls(socket: TcpStream, name: &ClientId) -> Result<TcpStream, Fail
 }
 
 async fn encrypt(socket: TcpStream, host: &str) -> Result<TlsStream<TcpStream>, Failure> {
-    let certificates =
-        tokio::task::spawn_blocking(rustls_native_certs::load_native_certs).await.map_err(|e| failure(&e))?;
-    let mut roots = rustls::RootCertStore::empty();
-    roots.add_parsable_certificates(certificates.certs);
-    let config = rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-    let config = config
-        .with_safe_default_protocol_versions()
-        .map_err(fail_permanently)?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+    let config = super::configure_tls().await?;
     let name = rustls::pki_types::ServerName::try_from(host.to_string()).map_err(fail_permanently)?;
     TlsConnector::from(Arc::new(config)).connect(name, socket).await.map_err(|e| {
         let permanent = match e.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>()) {

@@ -201,7 +201,7 @@ impl Budget {
     /// Adds to what is held if that is at most `most` then; the error is what it is.
     fn add(&self, holder: Holder, bytes: u64, most: u64) -> Result<(), u64> {
         let more = |total: u64| total.checked_add(bytes).filter(|sum| *sum <= most);
-        self.total.fetch_update(Ordering::Relaxed, Ordering::Relaxed, more)?;
+        self.total.try_update(Ordering::Relaxed, Ordering::Relaxed, more)?;
         self.held[holder as usize].fetch_add(bytes, Ordering::Relaxed);
         Ok(())
     }
@@ -273,7 +273,7 @@ impl Budget {
         let less = |held: u64| Some(held.saturating_sub(bytes));
         for counter in [&self.total, &self.held[holder as usize]] {
             // Wrapped around, the counter would refuse everybody from then on.
-            if let Ok(held) = counter.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less)
+            if let Ok(held) = counter.try_update(Ordering::Relaxed, Ordering::Relaxed, less)
                 && held < bytes
             {
                 tracing::error!(holder = holder.name(), held, bytes, "more memory was given back than taken");

@@ -56,7 +56,7 @@ impl ValueCipher {
     pub fn encrypt(&self, place: &[u8], value: &[u8]) -> Vec<u8> {
         let (id, number) = (self.state.read().current, self.counter.fetch_add(1, Ordering::Relaxed));
         let subkey = self.find_subkey(&id).expect("store keys are never removed");
-        let mut body = lz4_flex::compress_prepend_size(value);
+        let mut body = lz4_flex::block::compress_prepend_size(value);
         let tag = subkey.seal_in_place_separate_tag(build_nonce(number), Aad::from(place), &mut body);
         [&id[..], &number.to_be_bytes(), &body, tag.expect("a value is below 4 GiB").as_ref()].concat()
     }
@@ -67,7 +67,7 @@ impl ValueCipher {
         let (number, body) = rest.split_first_chunk()?;
         let (nonce, mut body) = (build_nonce(u64::from_be_bytes(*number)), body.to_vec());
         let compressed = self.find_subkey(id)?.open_in_place(nonce, Aad::from(place), &mut body).ok()?;
-        lz4_flex::decompress_size_prepended(compressed).ok()
+        lz4_flex::block::decompress_size_prepended(compressed).ok()
     }
 
     /// What stands for users' text in a key of RocksDB.

@@ -243,7 +243,7 @@ impl Visit<'_> {
 
     async fn consume_code(&self, realm: &Realm, role: RoleId, code: Option<&str>) -> Result<bool> {
         let Some(code) = code else { return Ok(false) };
-        let (throttle, tenant) = (&self.door.throttle, Some(realm.tenant()).filter(|_| !role.is_operator()));
+        let (throttle, tenant) = (&self.door.throttle, (!role.is_operator()).then_some(realm.tenant()));
         throttle.wait_for_code_turn(tenant, role).await;
         let accepted = factor::consume_code(self.database, realm.tenant(), role, code).await?;
         if accepted {

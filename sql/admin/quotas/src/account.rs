@@ -229,7 +229,7 @@ impl RoleAccount {
         let (added, freed) = measure_change(&snapshot, ops);
         let fit = |bytes: u64| bytes.checked_add(added).filter(|sum| *sum <= rule.max);
         let estimate = &self.ledger.storage_estimate;
-        if added == 0 || estimate.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fit).is_ok() {
+        if added == 0 || estimate.try_update(Ordering::Relaxed, Ordering::Relaxed, fit).is_ok() {
             return Ok(());
         }
         let stored = measure_storage(&snapshot);

@@ -249,7 +249,7 @@ impl Meter {
     fn record_time(&self, account: &dyn Account) {
         let now = self.read_clock();
         let advance = |since| (since != 0 && since < now).then_some(now);
-        if let Ok(since) = self.timed_until.fetch_update(Ordering::Relaxed, Ordering::Relaxed, advance) {
+        if let Ok(since) = self.timed_until.try_update(Ordering::Relaxed, Ordering::Relaxed, advance) {
             account.record(Metric::ExecutionTime, now - since);
         }
     }

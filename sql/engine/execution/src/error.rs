@@ -391,13 +391,12 @@ fn plain_fault(text: &str, line: &str) -> Option<Error> {
         Error::new(SqlState::DATATYPE_MISMATCH, format!("argument of NOT must be type boolean, not type {ty}"))
     } else if let Some(found) = WINDOW.captures(text) {
         Error::new(SqlState::UNDEFINED_OBJECT, format!("window \"{}\" does not exist", &found[1]))
-    } else if let Some(found) = ARITHMETIC.captures(text) {
+    } else {
+        let found = ARITHMETIC.captures(text)?;
         let ty = |t: &str| arrow_name_shown(t.trim());
         let message = format!("operator does not exist: {} {} {}", ty(&found[1]), &found[2], ty(&found[3]));
         Error::new(SqlState::UNDEFINED_FUNCTION, message)
             .hint("No operator matches the given name and argument types. You might need to add explicit type casts.")
-    } else {
-        return None;
     })
 }
 

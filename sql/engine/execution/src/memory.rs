@@ -347,7 +347,7 @@ fn charge(reservation: &MemoryReservation, bytes: u64) -> u64 {
 /// Adds to a counter with a limit; the error is what it holds.
 fn add(counter: &AtomicU64, bytes: u64, limit: u64) -> Result<u64, u64> {
     let more = |held: u64| held.checked_add(bytes).filter(|sum| *sum <= limit);
-    counter.fetch_update(Ordering::Relaxed, Ordering::Relaxed, more).map(|held| held + bytes)
+    counter.try_update(Ordering::Relaxed, Ordering::Relaxed, more).map(|held| held + bytes)
 }
 
 impl MemoryPool for Pool {

@@ -269,7 +269,7 @@ impl Dialect {
     fn choose_delimiter(self, sample: &[u8], complete: bool) -> (Dialect, bool) {
         let with = |delimiter| Dialect { delimiter, ..self.clone() };
         let mut best = (0.0, self.clone());
-        for delimiter in [b',', b'\t', b';', b'|'] {
+        for delimiter in *b",\t;|" {
             if memchr(delimiter, sample).is_some() {
                 let (rows, failed) = with(delimiter).head(sample, complete);
                 let score = score_rows(&rows) * if failed { 0.4 } else { 1.0 };

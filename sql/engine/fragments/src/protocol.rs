@@ -29,7 +29,7 @@ use crate::slices::Slice;
 use crate::stage::{Exchange, Stage, StageInput};
 
 /// Tells apart builds of one version whose messages differ.
-const REVISION: u32 = 4;
+const REVISION: u32 = 5;
 
 #[derive(prost::Oneof)]
 pub(crate) enum Request {

@@ -403,7 +403,7 @@ fn build_results(ctx: &QueryContext, relation: &'static Relation) -> Result<Reco
         let count = |arm: &str, states: &[&str]| counters.sum(arm, states) - state.counts.reentries.sum(arm, states);
         let sample = |arm: &str| Sample { size: count(arm, &ENROLMENT_STATES), hits: count(arm, &[CONVERTED]) };
         let rows = arms.iter().chain(&of_older_versions).map(|arm| {
-            let (own, holdout) = (sample(arm), Some(sample(HOLDOUT)).filter(|_| arm != HOLDOUT));
+            let (own, holdout) = (sample(arm), (arm != HOLDOUT).then_some(sample(HOLDOUT)));
             let lift = holdout.and_then(|holdout| Some(own.compute_rate()? - holdout.compute_rate()?));
             let p_value = holdout.zip(lift).and_then(|(holdout, lift)| own.test_difference(holdout, lift));
             let [rate, lift, p_value] =

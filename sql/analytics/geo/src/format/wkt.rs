@@ -20,7 +20,7 @@ pub(crate) fn read_wkt(text: &str) -> Result<Shape> {
         None => (0, text),
     };
     check_parentheses(text.trim())?;
-    let parsed = text.parse::<Wkt>().map_err(|reason| refuse_input("cannot parse WKT").detail(reason))?;
+    let parsed = text.parse::<Wkt>().map_err(|reason| refuse_input("cannot parse WKT").detail(reason.to_string()))?;
     Ok(Shape { srid, geometry: convert_shape(&parsed)? })
 }
 

@@ -51,7 +51,7 @@ fn lower_aggregate(aggregate: Aggregate) -> Result<LogicalPlan> {
     };
     let field = schema.field(position);
     let settings = read_settings(args, &SqlType::of_field(field))?;
-    let zone = Some(settings.zone.clone()).filter(|_| !args[2].get_type(input.schema()).is_ok_and(|ty| ty.is_null()));
+    let zone = (!args[2].get_type(input.schema()).is_ok_and(|ty| ty.is_null())).then_some(settings.zone.clone());
     let time_bucket =
         sightline_functions::scalar("time_bucket").ok_or_else(|| internal_datafusion_err!("time_bucket is missing"))?;
     let bucket = time_bucket.call([settings.width.clone(), args[1].clone()].into_iter().chain(zone).collect());

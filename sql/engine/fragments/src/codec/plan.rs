@@ -288,7 +288,7 @@ impl PlanDecoder<'_> {
             Operator::Join { kind, keys, null_equals_null, null_aware } => LogicalPlan::Join(Join {
                 right: pop()?,
                 left: pop()?,
-                on: exprs.chunks_exact(2).take(keys).map(|pair| (pair[0].clone(), pair[1].clone())).collect(),
+                on: exprs.as_chunks::<2>().0.iter().take(keys).cloned().map(Into::into).collect(),
                 filter: exprs.into_iter().nth(2 * keys),
                 join_type: kind.parse()?,
                 join_constraint: JoinConstraint::On,

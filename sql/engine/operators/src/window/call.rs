@@ -115,7 +115,7 @@ impl Call {
             if spec?.is_whole(!function.order_by().is_empty()) {
                 return Call::create_total(aggregate, input);
             }
-            let name = Some(aggregate.fun().name()).filter(|_| !aggregate.is_distinct())?;
+            let name = (!aggregate.is_distinct()).then_some(aggregate.fun().name())?;
             return Call::create_moving(name, &aggregate.expressions(), None, plain_frame()?, result, input);
         }
         let call = function.as_any().downcast_ref::<StandardWindowExpr>()?.get_standard_func_expr();

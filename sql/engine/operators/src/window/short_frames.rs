@@ -39,7 +39,7 @@ pub(super) fn aggregate_frames(
                 Some(selected) => to_selection(&take(selected, &rows, None)?),
                 None => BooleanArray::new(BooleanBuffer::new_set(rows.len()), None),
             };
-            let filter = Some(&filter).filter(|_| selected.is_some() || step == 0);
+            let filter = (selected.is_some() || step == 0).then_some(&filter);
             accumulator.update_batch(&take_arrays(arguments, &rows, None)?, &groups, filter, frames.len())?;
         }
         results.push(accumulator.evaluate(EmitTo::All)?);

@@ -112,7 +112,7 @@ impl Pipeline {
         if matches!(ctx.settings.get("force_parallel_mode"), Some("on" | "regress")) {
             return None;
         }
-        if self.skips.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |skips| skips.checked_sub(1)).is_ok() {
+        if self.skips.try_update(Ordering::Relaxed, Ordering::Relaxed, |skips| skips.checked_sub(1)).is_ok() {
             return None;
         }
         let mut run = Run::new(ctx, parameters);

@@ -125,7 +125,7 @@ impl Board {
     pub(super) fn describe(&self, known: &str) -> Picture {
         let bytes = dashboard::write_description(&self.description).into_bytes();
         let etag = digest(&bytes);
-        Picture { bytes: Some(bytes).filter(|_| !known.contains(&etag)), etag, alt_text: String::new() }
+        Picture { bytes: (!known.contains(&etag)).then_some(bytes), etag, alt_text: String::new() }
     }
 
     /// Combines the images of all panels. A panel that failed shows its error.

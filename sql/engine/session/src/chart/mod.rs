@@ -251,7 +251,7 @@ async fn drawn(
         None => images.remove(0)?,
     };
     let etag = etag.unwrap_or_else(|| digest(&bytes));
-    Ok(Picture { bytes: Some(bytes).filter(|_| !known.contains(&etag)), etag, alt_text })
+    Ok(Picture { bytes: (!known.contains(&etag)).then_some(bytes), etag, alt_text })
 }
 
 fn planned(ctx: &Arc<QueryContext>, statement: &Statement) -> Result<Planned> {

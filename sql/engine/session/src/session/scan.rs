@@ -197,7 +197,7 @@ impl Scan {
 
     /// Part and position of the row that it stands on, in the `n`th table of which it has them.
     pub(crate) fn row_place(&self, n: usize) -> Option<(i64, i64)> {
-        Some((*self.places.get(2 * n)?, *self.places.get(2 * n + 1)?)).filter(|_| self.on_row())
+        self.on_row().then_some((*self.places.get(2 * n)?, *self.places.get(2 * n + 1)?))
     }
 
     /// The rows as the client gets them; it stands on the last one.

@@ -508,7 +508,7 @@ async fn commit(
         transaction.rollback(engine).await;
         return Err(e);
     }
-    let asking = Some(ctx).filter(|_| transaction.may_check_again());
+    let asking = transaction.may_check_again().then_some(ctx);
     let timer = CommitTimer::start(&ctx.database, &ctx.limits.0);
     let committed = transaction.commit(&ctx.database, ctx.limits.tenure(), ctx.identity.tenant, asking).await;
     timer.finish(&ctx.database, &committed);

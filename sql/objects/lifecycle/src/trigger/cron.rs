@@ -41,12 +41,38 @@ impl Cron {
     }
 }
 
-/// Translates spellings that croner rejects or misreads.
+/// Translates spellings that croner rejects or reads otherwise. Stored expressions have them, and must keep their times.
 fn normalize(expression: &str) -> String {
-    let upper = expression.trim().to_uppercase();
-    if upper == "@MIDNIGHT" {
-        return "@DAILY".to_string();
+    // `$` is pg_cron's last day of the month.
+    let text = expression.trim().to_uppercase().replace('$', "L");
+    if text.starts_with('@') {
+        return text;
     }
-    // `$` is pg_cron's last day of the month. croner reads `-SUN` as `-7`, which would make a whole week of SUN-SUN.
-    upper.replace('$', "L").replace("SUN-SUN", "0-0").replace("0-SUN", "0-0")
+    let text = replace_names(&text);
+    let fields = text.split_whitespace().collect::<Vec<_>>();
+    let rewrite = |(position, field): (usize, &&str)| {
+        let entries = field.split(',').filter(|entry| !entry.is_empty());
+        let is_weekday = position + 1 == fields.len();
+        let entries = entries.map(|entry| if is_weekday { include_sunday(entry) } else { entry.to_string() });
+        let list = entries.collect::<Vec<_>>().join(",");
+        // A field without entries stays, or the fields after it would move.
+        if list.is_empty() { (*field).to_string() } else { list }
+    };
+    fields.iter().enumerate().map(rewrite).collect::<Vec<_>>().join(" ")
+}
+
+/// A name stands for its number in any field. Sunday is 7 at the end of a range that it does not start.
+fn replace_names(text: &str) -> String {
+    let weekdays = "SUN MON TUE WED THU FRI SAT".split(' ').zip(0..);
+    let months = "JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC".split(' ').zip(1..);
+    let text = text.replace("SUN-SUN", "0-0").replace("0-SUN", "0-0").replace("-SUN", "-7");
+    weekdays.chain(months).fold(text, |text, (name, number)| text.replace(name, &number.to_string()))
+}
+
+/// A step from a weekday, as in `1/2`, goes up to 7.
+fn include_sunday(entry: &str) -> String {
+    match entry.split_once('/') {
+        Some((start, step)) if start.parse::<u8>().is_ok() => format!("{start}-7/{step}"),
+        _ => entry.to_string(),
+    }
 }
