@@ -15,3 +15,6 @@ SELECT count(*) FROM events WHERE amount > ALL (SELECT total FROM orders WHERE c
 
 -- 6: a search in the array of a subquery
 SELECT count(*) FROM events WHERE customer = ANY (ARRAY(SELECT customer FROM orders WHERE total < 5));
+
+-- 7: a lookup that computes with the outer row
+SELECT sum((SELECT e.amount * total FROM orders o WHERE o.id = e.order_id)) FROM events e;

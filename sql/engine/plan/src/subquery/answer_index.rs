@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, UInt64Array};
-use arrow::compute::cast;
-use arrow::datatypes::{DataType, Field, Schema, UInt64Type};
+use arrow::compute::{cast, interleave, take};
+use arrow::datatypes::{DataType, Field, Schema, SchemaRef, UInt64Type};
 use arrow::row::{RowConverter, Rows, SortField};
 use datafusion::common::tree_node::Transformed;
-use datafusion::common::{Result, exec_err};
+use datafusion::common::{DataFusionError, Result, exec_err};
 use datafusion::datasource::{MemTable, provider_as_source};
 use datafusion::execution::SendableRecordBatchStream;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryLimit, MemoryReservation};
@@ -24,12 +24,12 @@ use sightline_context::query::QueryContext;
 use sightline_functions::aggregate::size::{copied_bytes, shared_bytes};
 use sightline_functions::comparable::is_plain;
 use sightline_functions::error::to_datafusion;
-use sightline_functions::input::only_scalar;
 use sightline_passes::lower::outer_references::Outer;
 use sightline_passes::walk::Walk;
 use tokio::sync::OnceCell;
 
-use super::correlated::run_subquery;
+use super::correlated::{read_row, run_subquery};
+use super::formula::Formula;
 use super::keyed_query::KeyedQuery;
 use crate::execute;
 
@@ -68,9 +68,14 @@ struct Table {
     parameters: Vec<(usize, ScalarValue)>,
     converter: RowConverter,
     slots: HashMap<Box<[u8]>, Slot>,
-    values: Vec<ArrayRef>,
+    /// The batches of the subquery's value, or of each input of the formula. They are the first fields of `schema`.
+    values: Vec<Vec<ArrayRef>>,
+    schema: SchemaRef,
+    formula: Option<Formula>,
     /// The answer for keys without rows, from a single run for one of them.
     absent: OnceCell<ScalarValue>,
+    /// The same for the inputs of the formula. Only an aggregate has a row of them.
+    absent_inputs: OnceCell<Option<RecordBatch>>,
     _reservation: MemoryReservation,
 }
 
@@ -85,6 +90,8 @@ enum Slot {
 pub(super) struct Matches {
     table: Arc<Table>,
     slots: Vec<Slot>,
+    /// The values of the formula, if there is one.
+    computed: Option<Vec<ArrayRef>>,
 }
 
 /// The rows of the subquery for one outer row.
@@ -100,7 +107,8 @@ impl Matches {
         Ok(match self.slots[row] {
             Slot::Absent => Match::Absent(&self.table.absent),
             Slot::One { batch, row } => {
-                Match::One(ScalarValue::try_from_array(&self.table.values[batch as usize], row as usize)?)
+                let values = self.computed.as_ref().unwrap_or(&self.table.values[0]);
+                Match::One(ScalarValue::try_from_array(&values[batch as usize], row as usize)?)
             }
             Slot::Several => Match::Several,
         })
@@ -131,7 +139,12 @@ impl AnswerIndex {
     pub(super) async fn find_matches(&self, call: Call<'_>) -> Option<Matches> {
         let work = Box::pin(async {
             let Some(table) = self.open_table(call).await? else { return Ok(None) };
-            table.probe(call).await.map(|slots| Some(Matches { table, slots }))
+            let mut slots = table.probe(call).await?;
+            let computed = match &table.formula {
+                Some(formula) => Some(table.apply_formula(formula, call, &mut slots).await?),
+                None => None,
+            };
+            Ok::<_, DataFusionError>(Some(Matches { table, slots, computed }))
         });
         match call.ctx.limits.race(work).await.map_err(to_datafusion).flatten() {
             Ok(matches) => matches,
@@ -165,10 +178,11 @@ impl AnswerIndex {
 
 impl Table {
     async fn build(call: Call<'_>, query: KeyedQuery) -> Result<Table> {
-        let first = call.args.iter().map(|arg| only_scalar(&arg.slice(0, 1))).collect::<Result<Vec<_>>>()?;
+        let first = read_row(call.args, 0)?;
         let mut stream = run_subquery(call.ctx, &query.plan, call.outer, &first).await?;
         let schema = stream.schema();
-        let keys = schema.fields()[1..].iter().map(|key| choose_key_type(key).map(SortField::new));
+        let width = schema.fields().len() - query.operands.len();
+        let keys = schema.fields()[width..].iter().map(|key| choose_key_type(key).map(SortField::new));
         let converter = RowConverter::new(keys.collect::<Result<_>>()?)?;
         let pool = call.ctx.memory.pool();
         let bytes_max = match pool.memory_limit() {
@@ -176,17 +190,18 @@ impl Table {
             _ => usize::MAX,
         };
         let reservation = MemoryConsumer::new("index of a subquery").register(&pool);
-        let (mut slots, mut values) = (HashMap::<Box<[u8]>, Slot>::new(), Vec::new());
+        let (mut slots, mut values) = (HashMap::<Box<[u8]>, Slot>::new(), vec![Vec::new(); width]);
         while let Some(batch) = stream.try_next().await? {
-            let mut bytes = copied_bytes(batch.column(0)) + shared_bytes(batch.column(0));
-            let has_null = |row: usize| batch.columns()[1..].iter().any(|key| key.is_null(row));
-            for (row, key) in encode_keys(&converter, &batch)?.iter().enumerate().filter(|(row, _)| !has_null(*row)) {
+            let (columns, keys) = batch.columns().split_at(width);
+            let mut bytes = columns.iter().map(|column| copied_bytes(column) + shared_bytes(column)).sum::<usize>();
+            let has_key = |row: usize| keys.iter().all(|key| key.is_valid(row));
+            for (row, key) in encode_keys(&converter, &batch, width)?.iter().enumerate().filter(|(n, _)| has_key(*n)) {
                 match slots.get_mut(key.data()) {
                     Some(_) if query.takes_first => {}
                     Some(slot) => *slot = Slot::Several,
                     None => {
                         bytes += key.data().len() + ENTRY_BYTES;
-                        slots.insert(key.data().into(), Slot::One { batch: values.len() as u32, row: row as u32 });
+                        slots.insert(key.data().into(), Slot::One { batch: values[0].len() as u32, row: row as u32 });
                     }
                 }
             }
@@ -194,11 +209,21 @@ impl Table {
                 return exec_err!("the index of a subquery is too large");
             }
             reservation.try_grow(bytes)?;
-            values.push(batch.column(0).clone());
+            values.iter_mut().zip(columns).for_each(|(batches, column)| batches.push(column.clone()));
         }
         let parameters = first.into_iter().enumerate().filter(|(n, _)| matches!(call.outer[*n], Outer::Parameter(_)));
-        let (operands, parameters) = (query.operands, parameters.collect());
-        Ok(Table { operands, parameters, converter, slots, values, absent: OnceCell::new(), _reservation: reservation })
+        Ok(Table {
+            operands: query.operands,
+            parameters: parameters.collect(),
+            converter,
+            slots,
+            values,
+            schema,
+            formula: query.formula,
+            absent: OnceCell::new(),
+            absent_inputs: OnceCell::new(),
+            _reservation: reservation,
+        })
     }
 
     async fn probe(&self, call: Call<'_>) -> Result<Vec<Slot>> {
@@ -210,40 +235,87 @@ impl Table {
                 }
             }
         }
-        let mut stream = self.evaluate_operands(call, slots.len()).await?;
+        let mut stream = call.evaluate(&self.operands, (0..slots.len() as u64).collect(), Vec::new()).await?;
         while let Some(batch) = stream.try_next().await? {
             let rows = batch.column(0).as_primitive::<UInt64Type>().values();
-            for (row, key) in rows.iter().zip(&encode_keys(&self.converter, &batch)?) {
+            for (row, key) in rows.iter().zip(&encode_keys(&self.converter, &batch, 1)?) {
                 slots[*row as usize] = self.slots.get(key.data()).copied().unwrap_or(Slot::Absent);
             }
         }
         Ok(slots)
     }
 
-    /// Returns the number of each row, and its operands. They are run as a query, since planning completes their meaning.
-    async fn evaluate_operands(&self, call: Call<'_>, rows: usize) -> Result<SendableRecordBatchStream> {
-        let name_arg = |position: usize| format!("arg{position}");
-        let fields = call.outer.iter().zip(call.args).enumerate().map(|(n, (outer, arg))| {
-            let field = Field::new(name_arg(n), arg.data_type().clone(), true);
-            match outer {
-                Outer::Column(declared, _) => field.with_metadata(declared.metadata().clone()),
-                Outer::Parameter(_) => field,
+    /// Computes the formula for each row that has inputs. Returns the values, at which the slots then point.
+    async fn apply_formula(&self, formula: &Formula, call: Call<'_>, slots: &mut [Slot]) -> Result<Vec<ArrayRef>> {
+        let totals = match slots.iter().position(|slot| matches!(slot, Slot::Absent)) {
+            Some(row) => self.absent_inputs.get_or_try_init(|| read_inputs(formula, call, row)).await?.as_ref(),
+            None => None,
+        };
+        let locate = |(number, slot): (usize, &Slot)| match *slot {
+            Slot::One { batch, row } => Some((number as u64, (batch as usize, row as usize))),
+            Slot::Absent => totals.map(|_| (number as u64, (self.values[0].len(), 0))),
+            Slot::Several => None,
+        };
+        let (rows, places): (Vec<_>, Vec<_>) = slots.iter().enumerate().filter_map(locate).unzip();
+        let mut values = Vec::new();
+        if rows.is_empty() {
+            return Ok(values);
+        }
+        let mut inputs = Vec::new();
+        for (position, batches) in self.values.iter().enumerate() {
+            let arrays = batches.iter().chain(totals.map(|totals| totals.column(position)));
+            let gathered = interleave(&arrays.map(AsRef::as_ref).collect::<Vec<_>>(), &places)?;
+            inputs.push((self.schema.field(position).clone().with_nullable(true), gathered));
+        }
+        let mut stream = call.evaluate(std::slice::from_ref(&formula.expr), rows.into(), inputs).await?;
+        while let Some(batch) = stream.try_next().await? {
+            for (row, number) in batch.column(0).as_primitive::<UInt64Type>().values().iter().enumerate() {
+                slots[*number as usize] = Slot::One { batch: values.len() as u32, row: row as u32 };
             }
-        });
-        let schema = Schema::new(fields.chain([Field::new("row", DataType::UInt64, false)]).collect::<Vec<_>>());
-        let numbers: ArrayRef = Arc::new(UInt64Array::from_iter_values(0..rows as u64));
-        let batch = RecordBatch::try_new(Arc::new(schema), [call.args, &[numbers]].concat())?;
+            values.push(batch.column(1).clone());
+        }
+        Ok(values)
+    }
+}
+
+/// The inputs of a formula for one outer row, if the subquery has a row for it.
+async fn read_inputs(formula: &Formula, call: Call<'_>, row: usize) -> Result<Option<RecordBatch>> {
+    let plan = LogicalPlanBuilder::from(formula.plan.clone()).project(formula.list_inputs())?.build()?;
+    let stream = run_subquery(call.ctx, &plan, call.outer, &read_row(call.args, row)?).await?;
+    stream.try_filter(|batch| std::future::ready(batch.num_rows() > 0)).try_next().await
+}
+
+impl Call<'_> {
+    /// Returns the number of each of these outer rows, and the expressions over it and the further columns.
+    /// They are run as a query, since planning completes their meaning.
+    async fn evaluate(
+        self,
+        exprs: &[Expr],
+        rows: UInt64Array,
+        mut columns: Vec<(Field, ArrayRef)>,
+    ) -> Result<SendableRecordBatchStream> {
+        let name_arg = |position: usize| format!("arg{position}");
+        for (position, (outer, arg)) in self.outer.iter().zip(self.args).enumerate() {
+            let mut field = Field::new(name_arg(position), arg.data_type().clone(), true);
+            if let Outer::Column(declared, _) = outer {
+                field.set_metadata(declared.metadata().clone());
+            }
+            columns.push((field, take(arg, &rows, None)?));
+        }
+        columns.push((Field::new("row", DataType::UInt64, false), Arc::new(rows)));
+        let (fields, arrays): (Vec<_>, Vec<_>) = columns.into_iter().unzip();
+        let batch = RecordBatch::try_new(Arc::new(Schema::new(fields)), arrays)?;
         let source = provider_as_source(Arc::new(MemTable::try_new(batch.schema(), vec![vec![batch]])?));
-        let bind = |part: Expr| match call.outer.iter().position(|outer| outer.is(&part)) {
+        let bind = |part: Expr| match self.outer.iter().position(|outer| outer.is(&part)) {
             Some(position) => Ok(Transformed::yes(ident(name_arg(position)))),
             None => Ok(Transformed::no(part)),
         };
-        let mut columns = vec![ident("row")];
-        for (n, operand) in self.operands.iter().enumerate() {
-            columns.push(operand.clone().transform_up(bind)?.data.alias(format!("key{n}")));
+        let mut items = vec![ident("row")];
+        for (n, expr) in exprs.iter().enumerate() {
+            items.push(expr.clone().transform_up(bind)?.data.alias(format!("value{n}")));
         }
-        let plan = LogicalPlanBuilder::scan("outer", source, None)?.project(columns)?.build()?;
-        execute::raw(call.ctx, plan).await.map_err(to_datafusion)
+        let plan = LogicalPlanBuilder::scan("outer", source, None)?.project(items)?.build()?;
+        execute::raw(self.ctx, plan).await.map_err(to_datafusion)
     }
 }
 
@@ -259,9 +331,9 @@ fn choose_key_type(field: &Field) -> Result<DataType> {
     }
 }
 
-/// The keys are all columns but the first.
-fn encode_keys(converter: &RowConverter, batch: &RecordBatch) -> Result<Rows> {
-    let keys = batch.columns().iter().zip(batch.schema_ref().fields()).skip(1);
+/// The keys are the columns from `first` on.
+fn encode_keys(converter: &RowConverter, batch: &RecordBatch, first: usize) -> Result<Rows> {
+    let keys = batch.columns().iter().zip(batch.schema_ref().fields()).skip(first);
     let keys = keys.map(|(key, field)| Ok(cast(key, &choose_key_type(field)?)?)).collect::<Result<Vec<_>>>()?;
     Ok(converter.convert_columns(&keys)?)
 }

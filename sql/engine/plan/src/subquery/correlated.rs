@@ -609,7 +609,7 @@ impl Dependent {
     }
 }
 
-fn read_row(columns: &[ArrayRef], row: usize) -> Result<Vec<ScalarValue>> {
+pub(super) fn read_row(columns: &[ArrayRef], row: usize) -> Result<Vec<ScalarValue>> {
     columns.iter().map(|column| only_scalar(&column.slice(row, 1))).collect()
 }
 
@@ -704,7 +704,7 @@ impl AsyncScalarUDFImpl for Dependent {
             if let Some(due) = index.take_if(|index| index.is_due()) {
                 let call = Call { ctx: &self.ctx, plan: &self.plan, outer: &self.outer, args: &arrays };
                 matches = due.find_matches(call).await;
-                index = Some(due).filter(|_| matches.is_none());
+                index = matches.is_none().then_some(due);
             }
             let value = if let Some(matches) = &matches {
                 self.answer_match(matches.get(row)?, &arrays, row).await?

@@ -12,14 +12,17 @@ use sightline_passes::inspect::has_subquery;
 use sightline_passes::lower::outer_references::free;
 use sightline_passes::walk::Walk;
 
-/// The subquery has the same answer for all keys that have no row here.
+use super::formula::Formula;
+
+/// All keys that have no row here have the same value, or the same inputs of the formula.
 pub(super) struct KeyedQuery {
-    /// Returns the subquery's first column, and then the keys.
+    /// Returns the subquery's first column or the inputs of its formula, and then the keys.
     pub plan: LogicalPlan,
     /// The expressions over the outer row that the keys must equal.
     pub operands: Vec<Expr>,
     /// Only the first row of each key counts.
     pub takes_first: bool,
+    pub formula: Option<Formula>,
 }
 
 impl KeyedQuery {
@@ -27,10 +30,21 @@ impl KeyedQuery {
     pub(super) fn new(subquery: &LogicalPlan) -> Result<Option<KeyedQuery>> {
         let mut lifter = Lifter::default();
         let Some(first) = subquery.schema().columns().into_iter().next() else { return Ok(None) };
+        let formula = Formula::extract(subquery, 0)?;
+        let (subquery, mut values) = match &formula {
+            Some(formula) => (&formula.plan, formula.list_inputs()),
+            None => (subquery, vec![Expr::Column(first)]),
+        };
+        if free(subquery)?.is_empty() {
+            // All outer rows share one key.
+            values.push(lit(true).alias(name_key(0)));
+            let plan = LogicalPlan::Projection(Projection::try_new(values, Arc::new(subquery.clone()))?);
+            return Ok(Some(KeyedQuery { plan, operands: vec![lit(true)], takes_first: false, formula }));
+        }
         let Some(lifted) = lifter.lift_keys(subquery, true)? else { return Ok(None) };
-        let plan = lifter.project_with_keys(&[Expr::Column(first)], lifted)?;
+        let plan = lifter.project_with_keys(&values, lifted)?;
         let Lifter { operands, takes_first, .. } = lifter;
-        Ok(free(&plan)?.is_empty().then_some(KeyedQuery { plan, operands, takes_first }))
+        Ok(free(&plan)?.is_empty().then_some(KeyedQuery { plan, operands, takes_first, formula }))
     }
 }
 

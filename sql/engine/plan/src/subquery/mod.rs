@@ -6,6 +6,7 @@ mod conditional;
 pub(crate) mod correlated;
 pub(crate) mod deferred_errors;
 mod extremes;
+mod formula;
 mod in_subquery;
 mod keyed_query;
 pub(crate) mod lateral;
