@@ -8,10 +8,10 @@ use datafusion::common::tree_node::{Transformed, TransformedResult};
 use datafusion::common::{DFSchema, Result};
 use datafusion::logical_expr::utils::split_conjunction;
 use datafusion::logical_expr::{
-    Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, Operator, binary_expr, ident, scalar_subquery,
+    Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, Operator, binary_expr, exists, ident, scalar_subquery,
 };
 use sightline_functions::comparable::is_plain;
-use sightline_passes::lower::outer_references::free;
+use sightline_passes::lower::outer_references::{free, told};
 use sightline_passes::traverse::over_expressions;
 use sightline_passes::walk::Walk;
 
@@ -21,11 +21,19 @@ use super::keyed_query::{filter_by, split_comparison};
 use super::materialized_cte::pin_queries;
 use crate::effects::plan_acts;
 
+const EXTREME: &str = "__extreme";
+
 pub(super) fn compare_with_extremes(node: LogicalPlan) -> Result<LogicalPlan> {
+    let conditions = match &node {
+        LogicalPlan::Filter(filter) => split_conjunction(&filter.predicate),
+        _ => Vec::new(),
+    };
+    let joined = conditions.into_iter().filter_map(find_exists).collect::<Vec<_>>();
     let rewrite = |expr: Expr, around: &DFSchema| {
         expr.transform_up(|part| {
             let Expr::Exists(exists) = &part else { return Ok(Transformed::no(part)) };
-            Ok(match replace_exists(&exists.subquery.subquery, around)? {
+            let plan = &exists.subquery.subquery;
+            Ok(match replace_exists(plan, around, joined.iter().any(|other| Arc::ptr_eq(other, plan)))? {
                 Some(found) if exists.negated => Transformed::yes(!found),
                 Some(found) => Transformed::yes(found),
                 None => Transformed::no(part),
@@ -35,7 +43,17 @@ pub(super) fn compare_with_extremes(node: LogicalPlan) -> Result<LogicalPlan> {
     over_expressions(node, rewrite).data()
 }
 
-fn replace_exists(plan: &LogicalPlan, around: &DFSchema) -> Result<Option<Expr>> {
+/// The subquery of a condition that is only an EXISTS, or its negation.
+fn find_exists(condition: &Expr) -> Option<Arc<LogicalPlan>> {
+    match condition {
+        Expr::Exists(exists) => Some(exists.subquery.subquery.clone()),
+        Expr::Not(inner) => find_exists(inner),
+        _ => None,
+    }
+}
+
+/// `is_joined`: the EXISTS would become a join. It stays one, with a single row, since no direct plan has a scalar subquery.
+fn replace_exists(plan: &LogicalPlan, around: &DFSchema, is_joined: bool) -> Result<Option<Expr>> {
     let LogicalPlan::Projection(list) = plan else { return Ok(None) };
     let LogicalPlan::Filter(filter) = list.input.as_ref() else { return Ok(None) };
     let (correlated, local): (Vec<_>, Vec<_>) =
@@ -61,15 +79,25 @@ fn replace_exists(plan: &LogicalPlan, around: &DFSchema) -> Result<Option<Expr>>
         return Ok(None);
     }
     let rows = LogicalPlanBuilder::from(filter_by(&filter.input, local)?);
+    let keep_first = |value: Expr, is_descending: bool| {
+        let order = ident(EXTREME).sort(!is_descending, false);
+        rows.clone().project([value.alias(EXTREME)])?.sort([order])?.limit(0, Some(1))
+    };
     let select_first = |value: Expr, is_descending: bool| -> Result<Expr> {
-        let sorted =
-            rows.clone().project([value.alias("value")])?.sort([ident("value").sort(!is_descending, false)])?;
-        Ok(scalar_subquery(Arc::new(sorted.limit(0, Some(1))?.build()?)))
+        Ok(scalar_subquery(Arc::new(keep_first(value, is_descending)?.build()?)))
     };
     if !free(rows.clone().project([inner.clone()])?.plan())?.is_empty() {
         return Ok(None);
     }
     pin_queries(plan)?;
+    if is_joined
+        && !asks_unknown
+        && let [is_greatest] = *ends
+    {
+        let compared = binary_expr(ident(EXTREME), operator, outer.clone());
+        let found = keep_first(inner.clone(), is_greatest)?.filter(compared)?.project(list.expr.clone())?;
+        return told(exists(Arc::new(found.build()?))).map(Some);
+    }
     let localize = |part: Expr| match part {
         Expr::OuterReferenceColumn(_, column) => Ok(Transformed::yes(Expr::Column(column))),
         other => Ok(Transformed::no(other)),
