@@ -1,6 +1,6 @@
 "use strict";
 // What postgres.js asks by itself (arrays of types, at the first statement with parameters), and its ways to ask.
-const postgres = require("postgres");
+const postgres = require("postgres").default;
 
 const attempt = (asked) => asked.catch((e) => console.error(e.message));
 

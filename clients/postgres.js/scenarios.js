@@ -4,7 +4,7 @@
 
 const { pipeline } = require('node:stream/promises');
 const { Readable } = require('node:stream');
-const postgres = require('postgres');
+const postgres = require('postgres').default;
 const { ENDLESS, ERRORS, SETUP, TYPES, literals, quoted, scenario } = require('../scenarios.js');
 
 const wait = (ms) => new Promise((done) => setTimeout(done, ms));

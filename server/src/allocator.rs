@@ -4,12 +4,13 @@
 //! the 30% that the process may exceed its limit by.
 //!
 //! Transparent huge pages are off near the limit. With them, touching one returned page brings back the 2 MiB around it, and
-//! mimalloc does not return those again.
+//! mimalloc does not return those again. It must also be told to return ranges that are smaller than a huge page.
 
 use std::ffi::{c_int, c_long, c_ulong};
 use std::sync::Weak;
 use std::time::Duration;
 
+use mimalloc::sys::{mi_option_arena_purge_min_size, mi_option_purge_delay, mi_option_t};
 use sightline_storage::engine::Engine;
 use sightline_storage::error::Result;
 
@@ -24,15 +25,16 @@ const GROWTH_BYTES_PER_MS: u64 = 2 << 20;
 const PAUSE_MS: std::ops::RangeInclusive<u64> = 5..=500;
 /// With mimalloc's default of one second, the queries of one dashboard fault in the same memory again and again.
 const PURGE_DELAY_MS: c_long = 10_000;
+/// The smallest range that is returned near the limit. Elsewhere mimalloc chooses.
+const PURGE_MIN_KIB: c_long = 64;
 
-const MI_OPTION_PURGE_DELAY: c_int = 15;
 const PR_SET_THP_DISABLE: c_int = 41;
 const PR_GET_THP_DISABLE: c_int = 42;
 
-#[expect(unsafe_code, reason = "no dependency wraps these functions")]
+#[expect(unsafe_code, reason = "no dependency has safe forms of these functions")]
 unsafe extern "C" {
     safe fn mi_collect(force: bool);
-    safe fn mi_option_set_default(option: c_int, value: c_long);
+    safe fn mi_option_set_default(option: mi_option_t, value: c_long);
     fn prctl(option: c_int, ...) -> c_int;
 }
 
@@ -46,7 +48,7 @@ fn control_huge_pages(option: c_int, is_disabled: bool) -> c_int {
 
 /// Starts the thread that watches the size of the process. It ends when the engine is dropped.
 pub(crate) fn start_purging(engine: Weak<Engine>, memory_limit: u64) -> Result<()> {
-    mi_option_set_default(MI_OPTION_PURGE_DELAY, PURGE_DELAY_MS);
+    mi_option_set_default(mi_option_purge_delay, PURGE_DELAY_MS);
     let [lowest, highest] = THRESHOLD_PERCENT.map(|percent| memory_limit / 100 * percent);
     let threshold = memory_limit.saturating_sub(ROOM_BYTES).clamp(lowest, highest);
     // If whoever started the process has turned them off, they stay off.
@@ -60,6 +62,7 @@ pub(crate) fn start_purging(engine: Weak<Engine>, memory_limit: u64) -> Result<(
             let is_near = resident + HUGE_PAGES_ROOM_BYTES > threshold;
             if controls_huge_pages && is_near != was_near {
                 control_huge_pages(PR_SET_THP_DISABLE, is_near);
+                mi_option_set_default(mi_option_arena_purge_min_size, if is_near { PURGE_MIN_KIB } else { 0 });
                 was_near = is_near;
             }
             let pause_ms = threshold.saturating_sub(resident) / GROWTH_BYTES_PER_MS;
