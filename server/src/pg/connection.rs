@@ -315,7 +315,7 @@ impl Connection {
         }
         // These messages log nothing unless they fail, and entering a span takes as long as they do.
         let done = match &message {
-            Frontend::Bind(bind) => Some(self.bind(bind)),
+            Frontend::Bind(bind) if !self.session.needs_validation(&bind.statement) => Some(self.bind(bind)),
             Frontend::Describe(Target::Portal, name) => Some(self.describe_portal(name)),
             Frontend::Sync if !self.pipeline => {
                 self.skip_to_sync = false;

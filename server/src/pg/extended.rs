@@ -15,10 +15,11 @@ use super::retry::Answered;
 use super::rows::{Cursor, description};
 
 impl Connection {
-    /// Parse, Describe of a statement, Execute or Close. After an error all is discarded until Sync.
+    /// Parse, Bind after DDL, Describe of a statement, Execute or Close. After an error all is discarded until Sync.
     pub(super) async fn extended_query(&mut self, message: Frontend) -> Step<()> {
         let done = match message {
             Frontend::Parse { name, sql, types } => Box::pin(self.parse(&name, &sql, &types)).await,
+            Frontend::Bind(bind) => Box::pin(self.validate_and_bind(&bind)).await,
             Frontend::Describe(Target::Statement, name) => self.describe_statement(&name),
             Frontend::Execute { portal, max_rows } => self.execute(&portal, max_rows).await,
             Frontend::Close(target, name) => self.close(target, &name),
@@ -93,6 +94,11 @@ impl Connection {
             return Ok(Parsed::Empty);
         }
         Ok(Parsed::Ready(self.session.find_prepared(name)?))
+    }
+
+    async fn validate_and_bind(&mut self, bind: &Bind) -> Step<()> {
+        attend(&mut self.reader, &self.link, self.session.validate_prepared(&bind.statement)).await?;
+        self.bind(bind)
     }
 
     pub(super) fn bind(&mut self, bind: &Bind) -> Step<()> {

@@ -22,6 +22,7 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("protocol::binary_cursors", binary_cursors));
     trials.push(trial("protocol::a_forward_cursor_streams", streaming_cursor));
     trials.push(trial("protocol::portals_after_sync", after_sync));
+    trials.push(trial("protocol::changed_columns_fail_the_bind", changed_columns));
     trials.push(trial("protocol::function_calls_are_refused", function_call));
     trials.push(trial("protocol::wrong_counts_in_bind", wrong_counts));
     trials.push(trial("protocol::one_text_with_parameters_of_two_types", one_text));
@@ -160,6 +161,28 @@ async fn after_sync() -> Outcome {
     ensure_eq!(rows(&mut client, "FETCH ALL FROM h").await?, ["3"], "the rest");
     client.simple("DISCARD ALL").await?;
     ensure_eq!(code(&mut client, "FETCH h").await?, "34000", "DISCARD ALL closes it");
+    Ok(())
+}
+
+async fn changed_columns() -> Outcome {
+    let server = Server::fresh()?;
+    let (mut client, mut other) = (server.connect().await?, server.connect().await?);
+    other.simple("CREATE TABLE t (a integer)").await?;
+    let statements = [
+        ("all", "SELECT * FROM t WHERE a = $1", "EZ"),
+        ("one", "SELECT a, $1 FROM t WHERE false", "2CZ"),
+        ("add", "INSERT INTO t VALUES ($1) RETURNING *", "EZ"),
+    ];
+    for (name, sql, _) in statements {
+        ensure_eq!(exchange(&mut client, &[parse(name, sql, &[])]).await?.0, "1Z", "Parse");
+    }
+    other.simple("ALTER TABLE t ADD b text").await?;
+    for (name, sql, expected) in statements.repeat(2) {
+        let (tags, code, _) = exchange(&mut client, &[bind("", name, &[Some("1")], 0), execute("", 0)]).await?;
+        ensure_eq!(tags, expected, "{sql}");
+        ensure_eq!(code, if expected == "EZ" { "0A000" } else { "" }, "{sql}");
+    }
+    ensure_eq!(single(&mut client, "SELECT count(*) FROM t").await?, "0", "nothing was inserted");
     Ok(())
 }
 

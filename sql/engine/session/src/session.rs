@@ -163,6 +163,8 @@ pub struct Session {
     /// Operations of a COPY that ended since the last statement.
     inbox: Arc<Inbox>,
     portals: BTreeMap<String, Portal>,
+    /// For each kept statement whose columns DDL can change, the version of the catalog in which they last held.
+    validated: BTreeMap<String, u64>,
     /// The turn of the running statement at the table that it changes.
     turn: Option<Turn>,
     /// How often the running statement lost a race.
@@ -250,6 +252,7 @@ impl Session {
             repeatable: Repeatable::Nothing,
             inbox: Arc::default(),
             portals: BTreeMap::new(),
+            validated: BTreeMap::new(),
             turn: None,
             losses: 0,
             refused_lock: None,

@@ -55,6 +55,16 @@ impl Session {
             let text = format!("prepared statement \"{name}\" already exists");
             return Err(Error::new(SqlState::DUPLICATE_PREPARED_STATEMENT, text));
         }
+        let reads_tables = matches!(
+            prepared.statement.body,
+            Body::Query(_) | Body::Insert(_) | Body::Change(_) | Body::Merge(_) | Body::Chain(_)
+        );
+        if reads_tables
+            && prepared.columns.is_some()
+            && let Some(version) = self.read_catalog_version()
+        {
+            self.validated.insert(name.to_string(), version);
+        }
         let source = from_sql.unwrap_or(&prepared.statement.source).clone();
         let prepared_us = self.database.engine.clock().now_us();
         let (parameters, prepared) = (prepared.parameters.clone(), Arc::new(prepared));
@@ -75,6 +85,29 @@ impl Session {
         })
     }
 
+    fn read_catalog_version(&self) -> Option<u64> {
+        self.database.engine.snapshot(self.identity.tenant).ok().map(|snapshot| snapshot.catalog.version)
+    }
+
+    /// Whether DDL has committed since the columns of a kept statement were last checked.
+    pub fn needs_validation(&self, name: &str) -> bool {
+        self.validated.get(name).is_some_and(|version| self.read_catalog_version().is_some_and(|now| now != *version))
+    }
+
+    /// Checks the columns of a kept statement before Bind. Some drivers prepare it again only if that message fails.
+    ///
+    /// # Errors
+    /// 0A000 if they have changed, and those of [`prepare`](Session::prepare).
+    #[boxed]
+    pub async fn validate_prepared(&mut self, name: &str) -> Result<()> {
+        let (kept, version) = (self.find_prepared(name)?, self.read_catalog_version());
+        let declared = kept.parameters.iter().cloned().map(Some).collect::<Vec<_>>();
+        let now = self.prepare(kept.statement.clone(), &declared).await?;
+        check_unchanged(&kept, now.columns.as_deref().unwrap_or_default())?;
+        self.validated.extend(version.map(|version| (name.to_string(), version)));
+        Ok(())
+    }
+
     /// Counts an execution, for `pg_prepared_statements`.
     pub fn count_run(&self, name: &str) {
         if let Some(kept) = self.registered.shown.lock().prepared.get_mut(name) {
@@ -85,11 +118,13 @@ impl Session {
     /// Forgets the statement of this name, if there is one.
     pub fn forget_prepared(&mut self, name: &str) {
         self.registered.shown.lock().prepared.remove(name);
+        self.validated.remove(name);
     }
 
     /// Forgets all kept statements.
     pub(crate) fn forget_all_prepared(&mut self) {
         self.registered.shown.lock().prepared.clear();
+        self.validated.clear();
     }
 
     /// Finds out the types of parameters and columns. `declared` are the types the client gave (None: find out).
