@@ -5,7 +5,7 @@ use std::path::Path;
 
 use sqlx::migrate::Migrator;
 use sqlx::postgres::PgConnectOptions;
-use sqlx::{Column, Connection, Executor, PgConnection, Result, TypeInfo, query, query_as, query_scalar};
+use sqlx::{Column, Connection, Executor, PgConnection, Result, SqlSafeStr, TypeInfo, query, query_as, query_scalar};
 
 const DESCRIBED: [&str; 6] = [
     "SELECT * FROM people WHERE id = $1 AND feels = $2",
@@ -19,13 +19,14 @@ const DESCRIBED: [&str; 6] = [
 fn say(name: &str, outcome: Result<impl Debug, impl ToString>) {
     match outcome {
         Ok(value) => println!("{name}: {value:?}"),
-        Err(e) => println!("{name}: error: {:?}", e.to_string()),
+        // sqlx adds the line of PostgreSQL's source code.
+        Err(e) => println!("{name}: error: {:?}", e.to_string().split(" at line ").next().unwrap_or_default()),
     }
 }
 
 /// Types of the parameters, and columns with whether they may be NULL.
-async fn describe(db: &mut PgConnection, sql: &str) -> Result<String> {
-    let found = db.describe(sql).await?;
+async fn describe(db: &mut PgConnection, sql: &'static str) -> Result<String> {
+    let found = db.describe(sql.into_sql_str()).await?;
     let parameters: Vec<_> =
         found.parameters().and_then(|p| p.left()).into_iter().flatten().map(|t| t.name()).collect();
     let columns: Vec<_> = found.columns().iter().map(|c| (c.name(), c.type_info().name())).collect();

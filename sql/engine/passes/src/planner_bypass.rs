@@ -5,10 +5,10 @@
 use std::ops::ControlFlow;
 
 use arrow::datatypes::DataType;
-use datafusion::common::{DFSchema, Result};
+use datafusion::common::{DFSchema, Result, ScalarValue};
 use datafusion::functions_nested::make_array::make_array;
 use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr, RawDictionaryExpr};
-use datafusion::logical_expr::{Expr, ExprSchemable, Operator, binary_expr};
+use datafusion::logical_expr::{Expr, ExprSchemable, Operator, binary_expr, cast};
 use sightline_functions::error::to_datafusion;
 use sightline_functions::numeric::NUMERIC;
 use sightline_syntax::inspect::placeholder;
@@ -159,7 +159,7 @@ fn plan_plus(operand: Expr, schema: &DFSchema) -> Result<Expr> {
     }
 }
 
-/// Casts the arguments of `nullif`, `greatest` and `least`, on which the type of the result depends.
+/// Casts the arguments of `coalesce`, `nullif`, `greatest` and `least`, on which the type of the result depends.
 fn coerce_choice(mut choice: Expr, schema: &DFSchema) -> Result<Expr> {
     let Expr::ScalarFunction(call) = &mut choice else { return Ok(choice) };
     match call.name() {
@@ -167,7 +167,25 @@ fn coerce_choice(mut choice: Expr, schema: &DFSchema) -> Result<Expr> {
         "nullif" if mixes_char_and_text(&call.args, schema) => Ok(choice),
         "nullif" => lower_null_if(choice, schema),
         "greatest" | "least" => coerce_extreme(&mut call.args, schema).map(|()| choice),
+        "coalesce" => {
+            coerce_to_row_array(&mut call.args, schema);
+            Ok(choice)
+        }
         _ => Ok(choice),
+    }
+}
+
+/// DataFusion finds no common type for an array of rows and a literal, as in `coalesce(array_agg((a, b)), '{}')`.
+fn coerce_to_row_array(args: &mut [Expr], schema: &DFSchema) {
+    let is_literal = |arg: &Expr| matches!(arg, Expr::Literal(ScalarValue::Utf8(Some(_)), None));
+    if !args.iter().any(is_literal) {
+        return;
+    }
+    let has_rows =
+        |ty: &DataType| matches!(ty, DataType::List(item) if matches!(item.data_type(), DataType::Struct(_)));
+    let Some(ty) = args.iter().filter_map(|arg| arg.get_type(schema).ok()).find(has_rows) else { return };
+    for literal in args.iter_mut().filter(|arg| is_literal(arg)) {
+        *literal = cast(std::mem::take(literal), ty.clone());
     }
 }
 
