@@ -32,7 +32,9 @@ class CompileTest(unittest.TestCase):
         write_files(self.root, FILES)
         (self.root / "bin/own").chmod(0o755)
         self.target = self.root / "target"
-        inherited = {name: value for name, value in os.environ.items() if not re.search("WRAPPER|INCREMENTAL", name)}
+        # Where CI is set, cargo compiles nothing incrementally.
+        ignored = re.compile("WRAPPER|INCREMENTAL|^CI$")
+        inherited = {name: value for name, value in os.environ.items() if not ignored.search(name)}
         self.environment = inherited | {
             # Otherwise cargo may wait for another test's lock on the package cache, and say so.
             "CARGO_HOME": str(self.root / "home"),
