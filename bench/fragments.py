@@ -5,7 +5,7 @@
 groups, web, series, tpch, funnel  the queries of that benchmark
 small   queries that read a few rows of a large table
 load    TPC-H's lineitem from the bucket, as CSV and as Parquet
-memory  a join that is too large for 1 GiB, on one node and on four
+memory  a join that is too large for 1 GiB: on one node, beside DuckDB, and on four without temporary files
 
 The second node is a compute node. Every node has one thread and is pinned to a core.
 The client and the S3 server are not pinned."""
@@ -16,12 +16,13 @@ import shutil
 import statistics
 import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
+from tempfile import TemporaryDirectory
 from typing import Any
 
+import duckdb  # type: ignore[import-not-found]
 import engines
 import psycopg  # type: ignore[import-not-found]
 import tpch
@@ -178,17 +179,32 @@ def run_memory(bucket: Bucket) -> None:
     """Each row has one partner, and neither table is in the order of the key."""
     create = f"""CREATE TABLE {{}} AS SELECT n * {{}}::bigint % {JOINED_ROWS} AS k, md5(n::text) AS note
         FROM generate_series(1, {JOINED_ROWS}) AS g(n);\n"""
+    tables = create.format("a", 7919) + create.format("b", 104_729)
     join = "SELECT count(*), max(a.note || b.note) FROM a JOIN b USING (k)"
-    with run_sides(bucket, nodes=4, memory_gib=1) as sides:
-        for side in sides:
-            side.execute(create.format("a", 7919) + create.format("b", 104_729) + "SET temp_file_limit = 0")
-            start = time.perf_counter()
+    with (
+        TemporaryDirectory(dir=CACHE) as folder,
+        duckdb.connect(f"{folder}/join.duckdb", config={"threads": 1, "memory_limit": "1GiB"}) as peer,
+        run_sides(bucket, nodes=4, memory_gib=1) as (one, four),
+    ):
+        peer.execute(f"SET enable_progress_bar = false; {tables}")
+        expected = peer.execute(join).fetchall()
+        for side in (one, four):
+            side.execute(f"{tables} SET temp_file_limit = 0")
             try:
-                outcome = f"{side.rows(join)[0][0]} of {JOINED_ROWS} rows"
+                outcome = "the same answer as DuckDB" if side.rows(join) == expected else "A WRONG ANSWER"
             except psycopg.Error as error:
                 outcome = f"{error.sqlstate} {error.diag.message_primary}"
-            figures = f"{time.perf_counter() - start:.1f} s, peak RSS of the home {peak_rss_mib(side.pid)} MiB"
-            print(f"{side.name}, without temporary files: {outcome}; {figures}", flush=True)
+            print(f"{side.name}, without temporary files: {outcome}", flush=True)
+        one.execute("RESET temp_file_limit")
+        if one.rows(join) != expected:
+            raise SystemExit("bench: the join that spills gives another answer than DuckDB")
+        ratios = []
+        for _ in range(ROUNDS):
+            ours, theirs = seconds(partial(one.rows, join)), seconds(lambda: peer.execute(join).fetchall())
+            print(f"with temporary files: {one.name} {ours:.1f} s, DuckDB {theirs:.1f} s; {load()}")
+            ratios.append(ours / theirs)
+        print(f"peak RSS: {one.name} {peak_rss_mib(one.pid)} MiB, the home of four {peak_rss_mib(four.pid)} MiB")
+    print(f"ratio of a join that spills to DuckDB: {statistics.median(ratios):.2f}")
 
 
 PARTS: dict[str, Callable[[Bucket], None]] = {

@@ -343,14 +343,14 @@ class WorkerRules(FragmentRules):
         self.assertIn("A field with precision 3", expected)
 
     def test_a_worker_obeys_memory_limits(self):
-        sql = "SELECT count(*) FROM wide a JOIN wide b ON a.n || repeat('x', 20) = b.n || repeat('x', 20)"
+        sql = "SELECT cardinality(array_agg(n || repeat('x', 200))) FROM wide"
         self.db.run("SET statement_memory_limit = '512kB'")
         sent, retried = self.count_shares()
         self.assert_fails("53200", self.db.run, sql)
         self.assertEqual(self.count_shares(), (sent + 1, retried + 1))
         self.wait_for_free_memory()
 
-    def test_a_join_that_is_too_large_for_one_node_fits_on_two(self):
+    def test_a_join_that_spills_on_one_node_fits_on_two(self):
         self.db.run("CREATE TABLE pairs AS SELECT n, md5(n::text) AS a FROM generate_series(1, 1100000) n")
         # By a shuffle, by slices, and by a share of one side against all of the other.
         joins = ("FULL JOIN pairs y ON x.n = y.n + 1", "JOIN pairs y USING (n)", "JOIN pairs y ON x.n = y.n + 1")
@@ -358,23 +358,30 @@ class WorkerRules(FragmentRules):
         alone, shared = self.connect("off"), self.connect("on")
         expected = [alone.rows(sql) for sql in queries]
         for db in (alone, shared):
-            db.run("SET statement_memory_limit = '80MB'")
+            db.run("SET statement_memory_limit = '80MB'; SET temp_file_limit = 0")
         wait_until(lambda: "shuffle by" in self.explain(queries[0], shared), "the worker's copy of the parts")
         for sql in queries:
-            self.assert_fails("53200", alone.run, sql)
+            self.assert_fails("53400", alone.run, sql)
         self.assertEqual([shared.rows(sql) for sql in queries], expected)
+        alone.run("RESET temp_file_limit")
+        self.assertEqual([alone.rows(sql) for sql in queries], expected)
 
     def test_one_key_with_half_of_the_rows_spills(self):
         self.db.run("CREATE TABLE skewed AS SELECT n, n % 2 * n AS k FROM generate_series(1, 600000) n")
-        sql = """SELECT sum(r), max(t)
-                 FROM (SELECT lpad(n::text, 40) t, rank() OVER (PARTITION BY k ORDER BY -n) r FROM skewed) w"""
-        expected = self.connect("off").rows(sql)
+        window = """SELECT sum(r), max(t)
+                    FROM (SELECT lpad(n::text, 40) t, rank() OVER (PARTITION BY k ORDER BY -n) r FROM skewed) w"""
+        join = "SELECT count(*), sum(a.n), sum(b.n) FROM skewed a FULL JOIN skewed b ON a.k = b.k - 1"
         wait_until(lambda: "ran again" not in self.explain("ANALYZE SELECT sum(k) FROM skewed"), "the worker's parts")
         self.db.run("SET statement_memory_limit = '8MB'")
+        for sql in (window, join):
+            with self.subTest(sql):
+                self.check_spills(sql)
 
+    def check_spills(self, sql):
         def count_spilled():
             return sum(node.metric("sightline_spilled_bytes") for node in (self.home, self.worker))
 
+        expected = self.connect("off").rows(sql)
         spilled, (sent, retried) = count_spilled(), self.count_shares()
         self.db.send(sql)
         wait_until(lambda: count_spilled() > spilled, "a spill")

@@ -7,6 +7,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use arrow::datatypes::SchemaRef;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{Result, internal_err};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
@@ -22,19 +23,19 @@ use parking_lot::Mutex;
 use crate::node::{Batches, Execution};
 use crate::{Expression, Plan};
 
-impl Execution {
-    /// A leaf with a partition for each stream, and no known order.
-    pub(crate) fn create_leaf(&self, streams: Vec<Batches>) -> Plan {
-        let properties = PlanProperties::new(
-            EquivalenceProperties::new(self.input.schema()),
-            Partitioning::UnknownPartitioning(streams.len()),
-            EmissionType::Incremental,
-            Boundedness::Bounded,
-        );
-        let streams = Mutex::new(streams.into_iter().map(Some).collect());
-        Arc::new(StreamsExec { streams, properties: Arc::new(properties) })
-    }
+/// A leaf with a partition for each stream, and no known order.
+pub(crate) fn create_leaf(schema: SchemaRef, streams: Vec<Batches>) -> Plan {
+    let properties = PlanProperties::new(
+        EquivalenceProperties::new(schema),
+        Partitioning::UnknownPartitioning(streams.len()),
+        EmissionType::Incremental,
+        Boundedness::Bounded,
+    );
+    let streams = Mutex::new(streams.into_iter().map(Some).collect());
+    Arc::new(StreamsExec { streams, properties: Arc::new(properties) })
+}
 
+impl Execution {
     /// A leaf that stands for the operator's input, of which only one partition can be read.
     pub(crate) fn resume_input(&self, partition: usize, rest: Batches) -> Plan {
         let streams = std::iter::repeat_with(|| None).take(partition).chain([Some(rest)]).collect();

@@ -6,7 +6,7 @@
 //! | Module | Algorithm | When memory runs out |
 //! |---|---|---|
 //! | `groups` | Hash aggregation, partitioned into buckets by hash | Spills |
-//! | `join` | Hash join and range join with one shared build side | Fails; without keys it falls back to a nested loop |
+//! | `join` | Hash join and range join with one shared build side | Spills, for DataFusion's hash join too; without keys it falls back to a nested loop |
 //! | `sort` | Distribution into buckets, then a radix sort of each | Spills, or falls back to DataFusion's sort |
 //! | `window` | Array loops over many sorted partitions at once | Falls back to DataFusion's window |
 //!

@@ -39,6 +39,7 @@ use crate::groups::sorted::SortedGroups;
 use crate::groups::stages::plan_stages;
 use crate::groups::top::Top;
 use crate::join::JoinExec;
+use crate::join::spill::SpillingJoinExec;
 use crate::node::{Operator, OperatorExec};
 use crate::recursion::{deduplicate_by_keys, needs_keys};
 use crate::sort::clusters::ClusterSort;
@@ -108,7 +109,8 @@ impl Rewriter<'_> {
             return Ok(replacement);
         }
         let node = replace_children_if_necessary(node.clone(), children)?;
-        JoinExec::wrap(deduplicate_by_keys(node, &self.rule.bound_memory)?)
+        let node = JoinExec::wrap(deduplicate_by_keys(node, &self.rule.bound_memory)?)?;
+        Ok(SpillingJoinExec::wrap(node))
     }
 
     fn create_node(&self, input: Plan, operator: impl Operator, properties: &PlanProperties) -> Plan {

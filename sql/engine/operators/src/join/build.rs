@@ -30,7 +30,7 @@ pub(super) struct BuildSide {
     pub(super) ranges: Option<RangeIndex>,
     /// For a join that emits build rows at the end: which have matched, and how many threads still probe.
     pub(super) matches: Mutex<(Vec<bool>, usize)>,
-    pub(super) reservation: MemoryReservation,
+    _reservation: MemoryReservation,
 }
 
 pub(super) async fn build(join: Arc<Join>, context: Arc<TaskContext>, time: Time) -> Result<Arc<BuildSide>> {
@@ -45,7 +45,8 @@ pub(super) async fn build(join: Arc<Join>, context: Arc<TaskContext>, time: Time
         if rows > ROWS_MAX {
             return resources_err!("a join cannot hold more than {ROWS_MAX} rows of one side");
         }
-        let batch = compact_strings(batch, &reservation)?;
+        let (batch, bytes) = compact_strings(batch)?;
+        reservation.try_grow(bytes)?;
         for position in &join.build_columns {
             pieces[*position].push(batch.column(*position).clone());
         }
@@ -70,6 +71,11 @@ pub(super) async fn build(join: Arc<Join>, context: Arc<TaskContext>, time: Time
     let keys = keys.collect::<Result<Vec<_>>>()?;
     let (index, sets) = JoinIndex::build(&join, &keys, &reservation).await?;
     let index = Arc::new(index);
+    let threads = count_partitions(&join.probe);
+    if join.emits_build_rows_last() {
+        // The flags of each thread. A refusal must come before the filter, which would keep the index alive.
+        reservation.try_grow(threads * rows)?;
+    }
     if let Some(filter) = join.dynamic_filter.as_ref().and_then(|f| f.downcast_ref::<DynamicFilterPhysicalExpr>()) {
         // The filter would drop probe rows whose key is NULL or has no match, and these joins need them.
         if !join.nulls_match && !join.emits_unmatched_probe_rows() {
@@ -78,13 +84,13 @@ pub(super) async fn build(join: Arc<Join>, context: Arc<TaskContext>, time: Time
         filter.mark_complete();
     }
     let ranges = RangeIndex::build(&join, &index, (&columns, rows), batch_rows, &reservation);
-    let matches = Mutex::new((Vec::new(), count_partitions(&join.probe)));
-    Ok(Arc::new(BuildSide { columns, rows, index, ranges, matches, reservation }))
+    let matches = Mutex::new((Vec::new(), threads));
+    Ok(Arc::new(BuildSide { columns, rows, index, ranges, matches, _reservation: reservation }))
 }
 
-/// Reserves memory for a batch. Strings are copied if their buffers mostly hold the text of other rows, as after a
-/// filter.
-fn compact_strings(batch: RecordBatch, reservation: &MemoryReservation) -> Result<RecordBatch> {
+/// Copies strings if their buffers mostly hold the text of other rows, as after a filter. Also returns the bytes that
+/// the batch then holds.
+pub(super) fn compact_strings(batch: RecordBatch) -> Result<(RecordBatch, usize)> {
     let (schema, mut columns, rows) = batch.into_parts();
     let mut bytes = 0;
     for column in &mut columns {
@@ -105,6 +111,5 @@ fn compact_strings(batch: RecordBatch, reservation: &MemoryReservation) -> Resul
             None => Arc::new(column.as_binary_view().gc()),
         };
     }
-    reservation.try_grow(bytes)?;
-    crate::build_batch(&schema, columns, rows)
+    Ok((crate::build_batch(&schema, columns, rows)?, bytes))
 }

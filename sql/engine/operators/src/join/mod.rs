@@ -22,8 +22,8 @@
 //!
 //! # Memory
 //!
-//! One reservation, owned by the build side, covers its rows, the index and each thread's match flags. The join never
-//! spills: if the pool refuses, the statement fails, or a join without keys runs as a nested loop, which can spill.
+//! One reservation, owned by the build side, covers its rows, the index and each thread's match flags. It is complete
+//! before any thread probes. If the pool refuses, `spill` takes over, or a nested loop for a join without keys.
 //!
 //! # Limits
 //!
@@ -37,12 +37,13 @@ mod membership;
 mod overlap;
 mod probe;
 mod ranges;
+pub(crate) mod spill;
 
 use std::any::Any;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
-use arrow::datatypes::{DataType, Field, SchemaRef};
+use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DataFusionError, JoinSide, JoinType, NullEquality, Result, internal_err};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
@@ -96,11 +97,7 @@ impl Join {
             _ => return internal_err!("{} is not a join", inner.name()),
         };
         let [build, probe] = [0, 1].map(|side| inner.children()[side].clone());
-        let (_, all) = build_join_schema(&build.schema(), &probe.schema(), &kind);
-        let output: Vec<ColumnIndex> = match projection {
-            Some(projection) => projection.iter().map(|n| all[*n].clone()).collect(),
-            None => all,
-        };
+        let output = list_output(&build.schema(), &probe.schema(), kind, projection.as_deref());
         let read = output.iter().chain(filter.into_iter().flat_map(JoinFilter::column_indices));
         let mut build_columns: Vec<usize> = read.filter(|c| c.side == JoinSide::Left).map(|c| c.index).collect();
         build_columns.sort_unstable();
@@ -127,7 +124,7 @@ impl Join {
     }
 
     fn emits_build_rows_last(&self) -> bool {
-        matches!(self.kind, JoinType::Left | JoinType::Full | JoinType::LeftSemi | JoinType::LeftAnti)
+        emits_build_rows_last(self.kind)
     }
 }
 
@@ -184,6 +181,19 @@ impl JoinExec {
     fn with_inner(&self, inner: Plan) -> Plan {
         JoinExec::create(inner, self.layout.clone(), self.bounds.clone())
     }
+}
+
+/// The column of a side that each column of a join's output comes from.
+fn list_output(build: &Schema, probe: &Schema, kind: JoinType, projection: Option<&[usize]>) -> Vec<ColumnIndex> {
+    let (_, all) = build_join_schema(build, probe, &kind);
+    match projection {
+        Some(projection) => projection.iter().map(|n| all[*n].clone()).collect(),
+        None => all,
+    }
+}
+
+fn emits_build_rows_last(kind: JoinType) -> bool {
+    matches!(kind, JoinType::Left | JoinType::Full | JoinType::LeftSemi | JoinType::LeftAnti | JoinType::LeftMark)
 }
 
 fn is_mark(kind: JoinType) -> bool {

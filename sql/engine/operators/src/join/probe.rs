@@ -80,7 +80,6 @@ impl Prober {
             false => Phase::Probing(join.probe.execute(partition, context)?),
         };
         let flags = if join.emits_build_rows_last() { side.rows } else { 0 };
-        side.reservation.try_grow(flags)?;
         let output = BatchCoalescer::new(join.schema.clone(), batch_rows)
             .with_biggest_coalesce_batch_size(Some(batch_rows / UNMERGED_FRACTION));
         Ok(Prober {

@@ -25,6 +25,7 @@ use parking_lot::Mutex;
 
 use super::chunk::{Chunk, Job, Pending};
 use super::files::{Spilled, Writers};
+use crate::fallback::create_leaf;
 use crate::groups::chunk::BUCKETS;
 use crate::groups::collect::{FILES, derive_seed};
 use crate::keys::hashed::hash_words;
@@ -212,7 +213,8 @@ impl Worker {
             self.memory.resize(0);
             tokio::task::yield_now().await;
             if let Some(unsorted) = self.take_fallback() {
-                let sort = SortExec::new(run.sort.order.clone(), run.execution.create_leaf(vec![unsorted]));
+                let sort =
+                    SortExec::new(run.sort.order.clone(), create_leaf(run.execution.input.schema(), vec![unsorted]));
                 return run.execution.run_fallback(Arc::new(sort), 0).map(Some);
             }
             let Some(task) = self.own.pop().or_else(|| self.shared.lock().pop()) else { return Ok(None) };

@@ -30,6 +30,7 @@ use sightline_passes::optimize::tie_order;
 use super::chunk::{Chunk, Job, Pending, copy_batch, measure_rows};
 use super::files::{Spilled, Writers};
 use super::sample::{Divider, Sample};
+use crate::fallback::create_leaf;
 use crate::node::{Allotment, Batches, Execution, Operator, defer, hold_memory, replay, spawn};
 use crate::{Expression, Plan, count_partitions};
 
@@ -328,7 +329,7 @@ impl Run {
 
     fn fall_back(&self, inputs: Vec<Batches>, wanted: Range<usize>, uses_heap: bool) -> Result<Batches> {
         let end = Some(wanted.end).filter(|end| *end < usize::MAX);
-        let sort = SortExec::new(self.order.clone(), self.execution.create_leaf(inputs));
+        let sort = SortExec::new(self.order.clone(), create_leaf(self.execution.input.schema(), inputs));
         let sort: Plan = Arc::new(sort.with_preserve_partitioning(true).with_fetch(end.filter(|_| uses_heap)));
         let merge = Arc::new(SortPreservingMergeExec::new(self.order.clone(), sort).with_fetch(end));
         self.execution.run_fallback(Arc::new(GlobalLimitExec::new(merge, wanted.start, end.map(|_| wanted.len()))), 0)

@@ -1,7 +1,7 @@
-//! Memory of joins.
+//! Memory of joins without keys.
 //!
-//! A hash join reserves the batches of its build side but not the copy that it concatenates them into. DataFusion's cross join has
-//! the same gap, and emits one batch for each left row: one-row batches if the right side has one row.
+//! DataFusion's cross join reserves the batches of its left side but not the copy that it concatenates them into. It also emits one
+//! batch for each left row: one-row batches if the right side has one row.
 
 use std::sync::Arc;
 
@@ -15,51 +15,17 @@ use datafusion::physical_plan::execution_plan::reset_plan_states;
 use datafusion::physical_plan::joins::NestedLoopJoinExec;
 use datafusion::physical_plan::work_table::WorkTableExec;
 use datafusion::physical_plan::{ExecutionPlan, ExecutionPlanProperties};
-use futures::future::{BoxFuture, Shared as SharedFuture};
-use futures::stream::{empty, iter, once, poll_fn};
-use futures::{FutureExt, Stream, StreamExt, TryStreamExt};
+use futures::future::{BoxFuture, Shared};
+use futures::stream::{empty, iter, once};
+use futures::{FutureExt, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use sightline_functions::aggregate::size::shared_bytes;
 use sightline_passes::walk::Walk;
 
-use super::{Plan, Release, Shared, adapt, coalesce, copy_size};
+use super::{Plan, adapt, coalesce, copy_size};
 
 /// The most bytes that a cross join copies for one batch, unless a single row is larger.
 const BATCH_BYTES: usize = 4 << 20;
-
-/// The reservations for the copies of a hash join's build side.
-pub(super) type Copies = Shared<MemoryReservation>;
-
-/// Reserves memory for a copy of the rows as they are read.
-pub(super) fn reserve_copy(
-    rows: SendableRecordBatchStream,
-    copies: &Copies,
-    partition: usize,
-    context: &TaskContext,
-) -> impl Stream<Item = Result<RecordBatch>> + use<> {
-    let copies = copies.clone();
-    copies.lock().insert(partition, MemoryConsumer::new("hash join").register(context.memory_pool()));
-    rows.map(move |batch| {
-        let batch = batch?;
-        if let Some(reservation) = copies.lock().get(&partition) {
-            reservation.try_grow(copy_size(&batch))?;
-        }
-        Ok(batch)
-    })
-}
-
-/// Releases that memory when the probe side is first read: the join has dropped the original batches by then.
-pub(super) fn release_copy(
-    mut rows: SendableRecordBatchStream,
-    copies: &Copies,
-    partition: usize,
-) -> impl Stream<Item = Result<RecordBatch>> + use<> {
-    let mut release = Some(Release { shared: copies.clone(), partition });
-    poll_fn(move |cx| {
-        drop(release.take());
-        rows.poll_next_unpin(cx)
-    })
-}
 
 /// Whether a nested loop join returns the right rows if it spills. Each partition then tracks the matches of left rows by itself,
 /// and would report a row as unmatched that another partition has matched.
@@ -86,7 +52,7 @@ pub(super) fn read_again(
 }
 
 /// The left side of a cross join, which is read once for all partitions.
-pub(super) type LeftSide = Arc<Mutex<Option<SharedFuture<BoxFuture<'static, LeftResult>>>>>;
+pub(super) type LeftSide = Arc<Mutex<Option<Shared<BoxFuture<'static, LeftResult>>>>>;
 type LeftResult = Result<Arc<LeftRows>, Arc<DataFusionError>>;
 
 #[derive(Debug)]

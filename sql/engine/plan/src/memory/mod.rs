@@ -90,8 +90,7 @@ impl PhysicalOptimizerRule for BoundMemory {
 fn bound_operator(node: Plan, has_small_batches: bool) -> Result<Transformed<Plan>> {
     let input = |n: usize, role: Role| wrap(node.children()[n].clone(), role);
     let bounded = if node.is::<HashJoinExec>() {
-        let copies = join::Copies::default();
-        let inputs = vec![input(0, Role::Build(copies.clone())), input(1, Role::Probe(copies))];
+        let inputs = vec![input(0, Role::Coalesce), node.children()[1].clone()];
         bound_join(node, inputs)?
     } else if let Some(join) = node.downcast_ref::<NestedLoopJoinExec>() {
         let left = input(0, Role::LoopLeft { may_spill: join::may_spill(join) });
@@ -177,10 +176,6 @@ fn retains_input(node: &dyn ExecutionPlan) -> bool {
 enum Role {
     /// Merges small batches.
     Coalesce,
-    /// The build side of a hash join.
-    Build(join::Copies),
-    /// The probe side of a hash join.
-    Probe(join::Copies),
     /// The left side of a nested loop join.
     LoopLeft { may_spill: bool },
     /// A join whose output may have large values.
@@ -300,8 +295,6 @@ impl ExecutionPlan for Wrapper {
         let rows = || self.inner.execute(partition, context.clone());
         Ok(match &self.role {
             Role::Coalesce => coalesce(rows()?),
-            Role::Build(copies) => adapt(self, join::reserve_copy(coalesce(rows()?), copies, partition, &context)),
-            Role::Probe(copies) => adapt(self, join::release_copy(rows()?, copies, partition)),
             Role::LoopLeft { may_spill } => coalesce(match self.has_started.swap(true, Ordering::Relaxed) {
                 false => rows()?,
                 true => join::read_again(&self.inner, *may_spill, &context)?,
