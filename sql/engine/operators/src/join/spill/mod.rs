@@ -65,13 +65,14 @@ struct Attempt {
     /// One for each partition of the build side.
     recordings: Arc<[Arc<Recording>]>,
     /// For a shared build side. It yields nothing if the rows were not recorded.
-    dividing: OnceLock<Shared<BoxFuture<'static, Result<Option<Divided>, Arc<DataFusionError>>>>>,
+    dividing: OnceLock<Dividing>,
     /// Empty unless the join has spilled.
     metrics: ExecutionPlanMetricsSet,
 }
 
 /// The buckets of a build side, and those of the whole probe side if the threads share them.
 type Divided = (Buckets, Option<Buckets>);
+type Dividing = Shared<BoxFuture<'static, Result<Option<Divided>, Arc<DataFusionError>>>>;
 
 impl SpillingJoinExec {
     /// Returns a node that is no hash join as it is.
