@@ -18,14 +18,15 @@ STATEMENTS = {
     "a range of time": "SELECT sum(v) FROM {table} WHERE at < timestamptz '2020-01-01' + interval '{i} min'",
     "a partition": "SELECT note, count(*) FROM {table} WHERE slot = {i} GROUP BY 1",
     "the first rows": "SELECT * FROM {table} LIMIT {i}",
+    "the latest rows": "SELECT * FROM {table} ORDER BY at DESC LIMIT {i}",
+    "the greatest value": "SELECT max(at), {i} FROM {table}",
     "an INSERT": "INSERT INTO {table} (slot, id) VALUES (0, -{i})",
     "an UPDATE": "UPDATE {table} SET v = v + 1 WHERE id = {i}",
 }
 # These look at the entry of every part.
 WHOLE_STATEMENTS = {
     "a count": "SELECT count(*) + {i} FROM {table}",
-    "the greatest value": "SELECT max(at), {i} FROM {table}",
-    "the latest rows": "SELECT * FROM {table} ORDER BY at DESC LIMIT {i}",
+    "the latest rows that match": "SELECT * FROM {table} WHERE note LIKE '%7%' ORDER BY at DESC LIMIT {i}",
 }
 
 

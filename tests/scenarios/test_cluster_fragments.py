@@ -389,6 +389,15 @@ class WorkerRules(FragmentRules):
         self.assertEqual(self.count_shares(), (sent + 1, retried))
         self.wait_for_free_memory()
 
+    def test_the_first_rows_of_many_parts(self):
+        self.db.run("CREATE TABLE slots (slot int, n int) PARTITION BY (slot)")
+        self.db.run("INSERT INTO slots SELECT n / 40, nullif(n, 77) FROM generate_series(0, 11999) n")
+        self.db.run("OPTIMIZE TABLE slots")
+        sql = "SELECT slot, n FROM slots ORDER BY n DESC LIMIT 90"
+        wait_until(lambda: "StageExec" in self.explain(f"ANALYZE {sql}"), "the worker's parts")
+        self.assertEqual(self.db.run(sql).split()[:2], ["1|", "299|11999"])
+        self.assertEqual(self.db.rows(sql), self.connect("off").rows(sql))
+
     def test_rows_that_nobody_reads_are_freed(self):
         sql = "SELECT a.n FROM wide a FULL JOIN wide b ON a.n = b.n + 1 LIMIT 1"
         self.assertEqual(len(self.db.rows(sql)), 1)

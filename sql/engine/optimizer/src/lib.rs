@@ -1,10 +1,11 @@
-//! Rewrites that depend on the data: join order, shared WITH queries, and the first rows of each key.
+//! Rewrites that depend on the data: join order, shared WITH queries, and the first rows of a table or of each key.
 //!
 //! They run after DataFusion's optimizer and the plan cache, at each execution, so they see the current tables and the
 //! values of parameters.
 
 mod conditions;
 mod estimate;
+mod first_parts;
 mod join;
 mod optimizer;
 mod planner;
@@ -61,7 +62,7 @@ fn refine_plan(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> R
         let is_candidate = match node {
             LogicalPlan::Join(_) => true,
             LogicalPlan::TableScan(scan) => SharedQuery::of(scan).is_some(),
-            other => top_rows::is_candidate(other),
+            other => top_rows::is_candidate(other) || first_parts::is_candidate(other),
         };
         Ok(if is_candidate { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
     })?;
@@ -77,7 +78,7 @@ fn refine_plan(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> R
     let refine = || {
         let mut optimizer = Optimizer { ctx, state, is_forced, evidence: Evidence::Values, shared: HashMap::new() };
         let plan = shared::refine_queries(&mut optimizer, plan, &queries)?;
-        top_rows::add_prefilters(optimizer.optimize(plan, false)?.0)
+        first_parts::add_bounds(top_rows::add_prefilters(optimizer.optimize(plan, false)?.0)?)
     };
     run_planning(ctx, || refine().map_err(from_datafusion)).map_err(to_datafusion)
 }
