@@ -92,7 +92,7 @@ SPILLING = {
     "not in": ("SELECT count(*) FROM t WHERE name NOT IN (SELECT name FROM t WHERE k > 0)", ROWS // 1000),
     "join of one large key": (
         f"SELECT count(w.s || y.s) FROM {WIDE} FULL JOIN (SELECT * FROM {WIDE}) y ON w.i % 2 * w.i = y.i - 1",
-        ROWS - 1,
+        ROWS,
     ),
     "materialized WITH query": (
         f"WITH m AS MATERIALIZED (SELECT * FROM {WIDE}) SELECT count(s) FROM (TABLE m UNION ALL TABLE m) x",
