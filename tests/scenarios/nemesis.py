@@ -198,7 +198,10 @@ class Nemesis:
         self.cluster.remove(leader, node_id)
 
     def kill_compute_node(self, *_):
-        self._crash([self.random.choice(self.cluster.compute_nodes)])
+        node = self.random.choice(self.cluster.compute_nodes)
+        # It remembers no member, and all that it once joined through may have been replaced.
+        node.seeds = [member.peer for member in self.cluster.live()]
+        self._crash([node])
 
     def replace_compute_node(self, *_):
         self.cluster.add_compute_node()
