@@ -11,6 +11,8 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
+from console_layers import check_layers
+
 CONFIG = Path(__file__).parent
 EXEMPT_LIST = Path("tools/lint-exempt.txt")
 CONSOLE = Path("clients/console")
@@ -169,6 +171,7 @@ def main() -> int:
         ("tsc", sources["node"], lambda files: run_tsc(files, exempt, tools)),
     ]
     if console := [path for path in scripts["node"] if path.is_relative_to(CONSOLE / "src")]:
+        checks.append(("layers, console", console, check_layers))
         checks.append(("tsc, console", console, lambda _: check_console_types()))
     all_passed = True
     for name, files, check in checks:

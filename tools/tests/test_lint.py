@@ -11,6 +11,7 @@ UNTYPED_SCRIPT = "export function double(x) {\n  return x * 2;\n}\n"
 BAD_PYTHON = "import os\ndef double( x ): return x*2\nclass Base: pass\nwrong: int = ''\n"
 BAD_SHELL = "#!/bin/sh\necho $1\n"
 BAD_SCRIPT = UNTYPED_SCRIPT + "const unused = 1;\n"
+CONSOLE_PROJECT = '{"compilerOptions": {"allowImportingTsExtensions": true, "noEmit": true, "types": []}}'
 
 PYTHON_IMPORTER = """\
 from far import triple
@@ -57,6 +58,26 @@ class LintTest(unittest.TestCase):
     def test_tsc_fails_on_untyped_source(self):
         output = self.assert_failures(["tsc"], {"web/a.ts": UNTYPED_SCRIPT, "web/b.js": UNTYPED_SCRIPT})
         self.assertEqual(output.count("TS7006"), 2, output)
+
+    def test_console_imports_follow_its_layers(self):
+        imports = {
+            "api/up.ts": 'import "../ui/fine.ts";',
+            "ui/fine.ts": 'import "../store.ts";',
+            "store.ts": "",
+            "pages/a/index.ts": 'void import("../b/index.ts");',
+            "pages/b/index.ts": 'import "./part.ts";\nexport type B = 1;',
+            "pages/b/part.ts": 'export type { B } from "./index.ts";',
+            "stray.ts": "",
+        }
+        files = {f"clients/console/src/{name}": f"{text}\nexport {{}};\n" for name, text in imports.items()}
+        files["clients/console/build.sh"] = "#!/bin/sh\n"
+        files["clients/console/tsconfig.json"] = CONSOLE_PROJECT
+        output = self.assert_failures(["layers, console"], files).replace("clients/console/src/", "")
+        self.assertIn("api/up.ts: api may not import ui, which is above it: ui/fine.ts", output)
+        self.assertIn("pages/a/index.ts: a page may not import another page's files: pages/b/index.ts", output)
+        self.assertRegex(output, "import cycle: .*pages/b/part.ts -> pages/b/index.ts")
+        self.assertIn("stray.ts: is in no layer", output)
+        self.assertNotRegex(output, "(?m)^ui/fine.ts")
 
     def test_untyped_tests_pass(self):
         files = dict.fromkeys(["a/tests/b.py", "test_a.py", "a_test.py", "clients/a.py"], UNTYPED_PYTHON)

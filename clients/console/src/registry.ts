@@ -1,6 +1,5 @@
-// The pages. Each is loaded when it is first opened.
+// Which pages there are, and their addresses. Only the shell imports their code.
 
-import type { ComponentType } from "preact";
 import { type Caller, getCaller } from "./api/login.ts";
 import { type QualifiedName, formatName, quoteName } from "./api/quote.ts";
 import type { en } from "./i18n/en.ts";
@@ -19,7 +18,6 @@ export interface Page {
   kinds?: string[];
   /** By default, a page with `kinds` is listed for a role that sees such an object or may create one. */
   isVisible?: (caller: Caller) => boolean;
-  load: () => Promise<{ default: ComponentType<PageProps> }>;
 }
 
 function canQuery({ canReadTables, writableSchemas, isAdmin }: Caller): boolean {
@@ -27,18 +25,18 @@ function canQuery({ canReadTables, writableSchemas, isAdmin }: Caller): boolean 
 }
 
 export const PAGES: Page[] = [
-  { id: "home", load: () => import("./pages/home/index.tsx") },
-  { id: "sql", isVisible: canQuery, load: () => import("./pages/sql/index.tsx") },
-  { id: "tables", kinds: ["table", "view", "materialized view"], isVisible: canQuery, load: () => import("./pages/tables/index.tsx") },
-  { id: "sources", kinds: ["pipeline", "subscription"], load: () => import("./pages/sources/index.tsx") },
-  { id: "dashboards", kinds: ["dashboard", "chart"], load: () => import("./pages/dashboards/index.tsx") },
-  { id: "models", kinds: ["model"], load: () => import("./pages/models/index.tsx") },
-  { id: "campaigns", kinds: ["campaign"], load: () => import("./pages/campaigns/index.tsx") },
-  { id: "alerts", kinds: ["alert", "channel"], load: () => import("./pages/alerts/index.tsx") },
-  { id: "schedules", kinds: ["schedule"], load: () => import("./pages/schedules/index.tsx") },
-  { id: "admin", isVisible: ({ isAdmin }) => isAdmin, load: () => import("./pages/admin/index.tsx") },
-  { id: "segments", kinds: ["segment", "entity"], load: () => import("./pages/segments/index.tsx") },
-  { id: "reports", kinds: ["report"], load: () => import("./pages/reports/index.tsx") },
+  { id: "home" },
+  { id: "sql", isVisible: canQuery },
+  { id: "tables", kinds: ["table", "view", "materialized view"], isVisible: canQuery },
+  { id: "sources", kinds: ["pipeline", "subscription"] },
+  { id: "dashboards", kinds: ["dashboard", "chart"] },
+  { id: "models", kinds: ["model"] },
+  { id: "campaigns", kinds: ["campaign"] },
+  { id: "alerts", kinds: ["alert", "channel"] },
+  { id: "schedules", kinds: ["schedule"] },
+  { id: "admin", isVisible: ({ isAdmin }) => isAdmin },
+  { id: "segments", kinds: ["segment", "entity"] },
+  { id: "reports", kinds: ["report"] },
 ];
 
 /** The order of the navigation. */

@@ -40,4 +40,18 @@ export const en = {
   parametersHint: "A dashboard's filter reaches only a chart whose query uses it, as in WHERE p_region IS NULL OR region = p_region.",
   dryRun: "Dry run", dryRunNote: "Nothing is saved or sent.", query: "Query", optional: "Optional", none: "None", add: "Add…",
   removeItem: (name: string) => `Remove ${name}`, notify: "Notify", advanced: "More options",
+
+  newChannel: "New channel",
+  channelTypes: {
+    email: "Email", webhook: "Webhook", slack: "Slack", teams: "Microsoft Teams", wecom: "WeCom", dingtalk: "DingTalk",
+    feishu: "Feishu", pagerduty: "PagerDuty", sms: "SMS", whatsapp: "WhatsApp", wechat: "WeChat", push: "Push notification",
+    log: "Server log",
+  },
+  channelOptions: {
+    host: "Mail server", port: "Port", tls: "Encryption", username: "User name", password: "Password", sender: "Sender",
+    recipients: "Recipients", url: "URL", authorization: "Authorization header", sign_secret: "Signing secret",
+    routing_key: "Routing key", locale: "Language of messages", rate_limit: "Rate limit",
+  },
+  recipientsHint: "Separated by commas. Campaigns need none.", secretHint: "Stored encrypted, and never shown again.",
+  keepSecret: "Leave empty to keep the stored value.", byDefault: "Default",
 };

@@ -42,4 +42,18 @@ export const zh: typeof en = {
   parametersHint: "仪表板的筛选条件只作用于在查询中使用了该参数的图表，例如 WHERE p_region IS NULL OR region = p_region。",
   dryRun: "试运行", dryRunNote: "不会保存或发送任何内容。", query: "查询", optional: "可选", none: "无", add: "添加…",
   removeItem: (name) => `移除 ${name}`, notify: "通知", advanced: "更多选项",
+
+  newChannel: "新建通知渠道",
+  channelTypes: {
+    email: "邮件", webhook: "Webhook", slack: "Slack", teams: "Microsoft Teams", wecom: "企业微信", dingtalk: "钉钉",
+    feishu: "飞书", pagerduty: "PagerDuty", sms: "短信", whatsapp: "WhatsApp", wechat: "微信公众号", push: "推送通知",
+    log: "服务器日志",
+  },
+  channelOptions: {
+    host: "邮件服务器", port: "端口", tls: "加密方式", username: "用户名", password: "密码", sender: "发件人",
+    recipients: "收件人", url: "URL", authorization: "Authorization 请求头", sign_secret: "签名密钥",
+    routing_key: "路由密钥", locale: "消息语言", rate_limit: "速率限制",
+  },
+  recipientsHint: "用英文逗号分隔。仅用于营销活动时可不填。", secretHint: "加密保存，之后不再显示。",
+  keepSecret: "留空则保留已保存的值。", byDefault: "默认",
 };

@@ -8,11 +8,10 @@ import { getTimeZone } from "../preferences.ts";
 import { type PageId, SECTIONS, buildPageHref, listVisiblePages } from "../registry.ts";
 import { route } from "../router.ts";
 import { Button } from "../ui/Button.tsx";
+import { MODIFIER_KEY } from "../ui/forms.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { PreferencesDialog } from "./Preferences.tsx";
 import { SearchDialog } from "./Search.tsx";
-
-export const MODIFIER_KEY = /Mac|iPhone|iPad/.test(navigator.userAgent) ? "⌘" : "Ctrl";
 
 function Brand(): JSX.Element {
   return <a class="brand" href={buildPageHref("home")}><span class="logo"><Icon name="logo" /></span>Sightline</a>;

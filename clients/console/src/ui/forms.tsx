@@ -9,6 +9,8 @@ import { Dialog } from "./Dialog.tsx";
 import { ErrorBox } from "./feedback.tsx";
 import { SqlCode } from "./SqlCode.tsx";
 
+export const MODIFIER_KEY = /Mac|iPhone|iPad/.test(navigator.userAgent) ? "⌘" : "Ctrl";
+
 /** Whether the key belongs to an input method. Safari ends the composition first, and reports only the code 229. */
 export function isComposing(event: KeyboardEvent): boolean {
   return event.isComposing || event.keyCode === 229;

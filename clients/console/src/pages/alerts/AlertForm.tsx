@@ -154,7 +154,7 @@ export function AlertForm({ existing, query = "" }: { existing?: [QualifiedName,
             <SelectField label={t.onError} options={Object.entries(t.fallbacks)} {...bind("onError")} />
           </div>
           <div class="field-row">
-            <SelectField label={t.defaultSeverity} options={[["", t.byDefault], ...listStatuses("info", "warning", "critical", "p0")]} {...bind("severity")} />
+            <SelectField label={t.defaultSeverity} options={[["", words.byDefault], ...listStatuses("info", "warning", "critical", "p0")]} {...bind("severity")} />
             <ObjectField label={common.chart} kinds={["chart"]} {...bind("chart")} />
           </div>
         </MoreOptions>

@@ -13,29 +13,11 @@ import { common } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { Button, Card, ChartView, DataTable, Dialog, Facts, Loaded, RelativeTime, SqlCode } from "../../ui/index.ts";
 import { type DryRunRow, DryRunTable, readLevels, writeDryRun } from "./AlertForm.tsx";
+import { ALERTS, type Alert } from "./catalog.ts";
 import { StateChanges } from "./History.tsx";
 import { listInstanceColumns, useInstances } from "./Instances.tsx";
 import { t } from "./messages.ts";
 import { SilenceDialog } from "./Silences.tsx";
-
-export interface Alert extends QualifiedName {
-  trigger: string;
-  severity: string | null;
-  health: string;
-  state: string;
-  firing: number;
-  last_eval_at: string | null;
-  next_eval_at: string | null;
-  last_error: string | null;
-  paused: boolean;
-  comment: string | null;
-  definition: string;
-}
-
-export const ALERTS = `
-SELECT a.schema_name AS schema, a.name, a.trigger, a.severity, a.health, a.state, a.firing::int, a.last_eval_at, a.next_eval_at,
-       a.last_error, a.paused, o.comment, o.definition
-FROM sys.alerts a JOIN sys.objects o ON o.object_id = a.alert_id`;
 
 export function AlertStatus({ alert }: { alert: Alert }): JSX.Element {
   const showsState = alert.state !== "ok" || alert.health === "ok";

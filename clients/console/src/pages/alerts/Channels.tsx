@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useQuery } from "../../api/hooks.ts";
 import { type QualifiedName, displayName, quoteLiteral } from "../../api/quote.ts";
+import { type Channel, ChannelDialog } from "../../automation/ChannelDialog.tsx";
 import { writeName } from "../../automation/definition.ts";
 import { useDialogs } from "../../automation/dialogs.tsx";
 import { words } from "../../automation/messages.ts";
@@ -10,7 +11,6 @@ import { formatNumber } from "../../i18n/format.ts";
 import { common, translateValue } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { Button, Card, EmptyState, Facts, Loaded, RelativeTime, StatementDialog, TextField, showToast } from "../../ui/index.ts";
-import { type Channel, ChannelDialog } from "./ChannelDialog.tsx";
 import { Notifications } from "./History.tsx";
 import { t } from "./messages.ts";
 
@@ -39,12 +39,12 @@ function ChannelStatus({ channel }: { channel?: ListedChannel }): JSX.Element {
 export function Channels(): JSX.Element {
   const state = useQuery<ListedChannel>(`${CHANNELS} ORDER BY 1, 2`, [], POLL);
   const dialogs = useDialogs();
-  const create = canCreate() && <Button icon="plus" onClick={() => dialogs.open((close) => <ChannelDialog onClose={close} />)}>{t.newChannel}</Button>;
+  const create = canCreate() && <Button icon="plus" onClick={() => dialogs.open((close) => <ChannelDialog onClose={close} />)}>{words.newChannel}</Button>;
   return (
     <>
       <FilteredTable label={t.channels} state={state} actions={create} searchIn={(row) => [displayName(row), row.type]}
         empty={<EmptyState icon="mail" title={t.noChannels} text={t.noChannelsText} statement="CREATE CHANNEL ops TYPE log;">{create}</EmptyState>} columns={[
-          { title: common.name, render: (row) => <ObjectName kind="channel" object={row} note={translateValue(t.channelTypes, row.type)} /> },
+          { title: common.name, render: (row) => <ObjectName kind="channel" object={row} note={translateValue(words.channelTypes, row.type)} /> },
           { title: common.status, render: (row) => <><ChannelStatus channel={row} /><span class="optional"><ServerMessage text={row.last_error} /></span></> },
           { title: t.lastDelivery, isOptional: true, render: (row) => <RelativeTime time={row.last_ok_at} /> },
           { title: describeStatus("queued"), isNumeric: true, isOptional: true, render: (row) => formatNumber(row.queued) },
@@ -76,9 +76,9 @@ export function ChannelPage({ name }: { name: QualifiedName }): JSX.Element {
                 <LastError text={channel.last_error} />
                 <Card>
                   <Facts items={[
-                    [common.type, translateValue(t.channelTypes, channel.type)],
+                    [common.type, translateValue(words.channelTypes, channel.type)],
                     [t.lastDelivery, <RelativeTime time={channel.last_ok_at} />],
-                    ...Object.entries(channel.options).map(([key, value]): [string, string] => [translateValue(t.options, key), value]),
+                    ...Object.entries(channel.options).map(([key, value]): [string, string] => [translateValue(words.channelOptions, key), value]),
                   ]} />
                 </Card>
                 <Notifications channel={name.name} />

@@ -15,7 +15,7 @@ import { useQueryParam } from "../../router.ts";
 import {
   Badge, Button, Card, DataTable, EmptyState, ErrorBox, Menu, type MenuItem, RelativeTime, Stat, StatementDialog, type TableColumn, TextField, showToast,
 } from "../../ui/index.ts";
-import type { Alert } from "./AlertPage.tsx";
+import type { Alert } from "./catalog.ts";
 import { Labels, writeMatcher } from "./labels.tsx";
 import { t } from "./messages.ts";
 import { SilenceDialog } from "./Silences.tsx";

@@ -1,7 +1,7 @@
 export const en = {
   description: "Queries that are evaluated repeatedly, and notify you when their conditions hold.",
   active: "Active", rules: "Rules", silences: "Silences", channels: "Channels", notifications: "Notifications",
-  newAlert: "New alert", newSilence: "New silence", newChannel: "New channel",
+  newAlert: "New alert", newSilence: "New silence",
   noAlerts: "No alerts yet", noAlertsText: "An alert watches a query and notifies a channel when a condition holds.",
   notWatching: "Alerts without a current result", noOtherFiring: "No alert with a current result is firing.",
   allClear: "Nothing is firing", allClearText: "All alerts are within their conditions.",
@@ -38,18 +38,6 @@ export const en = {
   defaultSeverity: "Severity without a condition", notifies: "Would notify", noInstances: "The query returns no rows, so nothing would fire.",
 
   noChannels: "No channels yet", noChannelsText: "A channel delivers messages by email, chat, SMS or webhook.",
-  channelTypes: {
-    email: "Email", webhook: "Webhook", slack: "Slack", teams: "Microsoft Teams", wecom: "WeCom", dingtalk: "DingTalk",
-    feishu: "Feishu", pagerduty: "PagerDuty", sms: "SMS", whatsapp: "WhatsApp", wechat: "WeChat", push: "Push notification",
-    log: "Server log",
-  },
-  options: {
-    host: "Mail server", port: "Port", tls: "Encryption", username: "User name", password: "Password", sender: "Sender",
-    recipients: "Recipients", url: "URL", authorization: "Authorization header", sign_secret: "Signing secret",
-    routing_key: "Routing key", locale: "Language of messages", rate_limit: "Rate limit",
-  },
-  recipientsHint: "Separated by commas. Campaigns need none.", secretHint: "Stored encrypted, and never shown again.",
-  keepSecret: "Leave empty to keep the stored value.", byDefault: "Default",
   sendTest: "Send a test", testMessage: "This is a test from Sightline.", testQueued: "The test is queued",
   lastDelivery: "Last delivery", event: "Event", source: "Source", channel: "Channel", attempts: "Attempts",
   noNotifications: "Nothing was sent in the last 30 days",

@@ -3,7 +3,7 @@ import type { en } from "./en.ts";
 export const zh: typeof en = {
   description: "反复执行查询，满足条件时通知你。",
   active: "当前告警", rules: "告警规则", silences: "静默", channels: "通知渠道", notifications: "通知记录",
-  newAlert: "新建告警", newSilence: "新建静默", newChannel: "新建通知渠道",
+  newAlert: "新建告警", newSilence: "新建静默",
   noAlerts: "还没有告警", noAlertsText: "告警会持续检查一个查询，并在满足条件时通知指定的渠道。",
   notWatching: "没有最新结果的告警", noOtherFiring: "有最新结果的告警均未触发。",
   allClear: "当前没有告警", allClearText: "所有告警规则均未触发。",
@@ -40,18 +40,6 @@ export const zh: typeof en = {
   defaultSeverity: "无条件时的级别", notifies: "将通知", noInstances: "查询没有返回任何行，因此不会触发。",
 
   noChannels: "还没有通知渠道", noChannelsText: "通知渠道通过邮件、群聊、短信或 Webhook 发送消息。",
-  channelTypes: {
-    email: "邮件", webhook: "Webhook", slack: "Slack", teams: "Microsoft Teams", wecom: "企业微信", dingtalk: "钉钉",
-    feishu: "飞书", pagerduty: "PagerDuty", sms: "短信", whatsapp: "WhatsApp", wechat: "微信公众号", push: "推送通知",
-    log: "服务器日志",
-  },
-  options: {
-    host: "邮件服务器", port: "端口", tls: "加密方式", username: "用户名", password: "密码", sender: "发件人",
-    recipients: "收件人", url: "URL", authorization: "Authorization 请求头", sign_secret: "签名密钥",
-    routing_key: "路由密钥", locale: "消息语言", rate_limit: "速率限制",
-  },
-  recipientsHint: "用英文逗号分隔。仅用于营销活动时可不填。", secretHint: "加密保存，之后不再显示。",
-  keepSecret: "留空则保留已保存的值。", byDefault: "默认",
   sendTest: "发送测试消息", testMessage: "这是一条来自 Sightline 的测试消息。", testQueued: "测试消息已加入队列",
   lastDelivery: "上次送达", event: "事件", source: "来源", channel: "渠道", attempts: "尝试次数",
   noNotifications: "最近 30 天内没有发送过通知",

@@ -1,6 +1,7 @@
 // Builds the tree of steps.
 
 import type { JSX } from "preact";
+import { ChannelDialog } from "../../automation/ChannelDialog.tsx";
 import { writeName } from "../../automation/definition.ts";
 import type { Dialogs } from "../../automation/dialogs.tsx";
 import { DurationField } from "../../automation/duration.tsx";
@@ -9,7 +10,6 @@ import { words } from "../../automation/messages.ts";
 import { MoreOptions } from "../../automation/parts.tsx";
 import { type Choice, ChoiceField } from "../../automation/pickers.tsx";
 import { Button, Menu, Notice, TextAreaField, TextField } from "../../ui/index.ts";
-import { ChannelDialog } from "../alerts/ChannelDialog.tsx";
 import type { EntityColumn } from "./columns.ts";
 import { ConditionField } from "./ConditionField.tsx";
 import { t } from "./messages.ts";

@@ -3,10 +3,10 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type QualifiedName, quoteLiteral, quoteName } from "../../api/quote.ts";
+import { ChartFields, writeParameters } from "../../automation/chart.tsx";
 import { type PrintedDefinition, trimQuery, writeClause } from "../../automation/definition.ts";
 import { DefinitionLoader, Editor } from "../../automation/Editor.tsx";
 import { type CatalogObject, writeSettings } from "../../object/catalog.ts";
-import { ChartFields, writeParameters } from "../../object/chart.tsx";
 import { Card, Loaded, getChartOptions } from "../../ui/index.ts";
 import { isSameName, useCharts } from "./catalog.ts";
 import { t } from "./messages.ts";

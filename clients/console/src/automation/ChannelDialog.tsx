@@ -2,16 +2,15 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { useQuery } from "../../api/hooks.ts";
-import { type QualifiedName, displayName, quoteLiteral } from "../../api/quote.ts";
-import { type Definition, joinStatements, writeAlter, writeCreate, writeName } from "../../automation/definition.ts";
-import { words } from "../../automation/messages.ts";
-import { common } from "../../i18n/index.ts";
-import { getLanguage } from "../../preferences.ts";
-import { NameField, SelectField, StatementDialog, TextField, proposeName, showToast } from "../../ui/index.ts";
-import { t } from "./messages.ts";
+import { useQuery } from "../api/hooks.ts";
+import { type QualifiedName, displayName, quoteLiteral } from "../api/quote.ts";
+import { common } from "../i18n/index.ts";
+import { getLanguage } from "../preferences.ts";
+import { NameField, SelectField, StatementDialog, TextField, proposeName, showToast } from "../ui/index.ts";
+import { type Definition, joinStatements, writeAlter, writeCreate, writeName } from "./definition.ts";
+import { words } from "./messages.ts";
 
-type Option = keyof typeof t.options;
+type Option = keyof typeof words.channelOptions;
 
 export interface Channel extends QualifiedName {
   type: string;
@@ -77,10 +76,10 @@ export function ChannelDialog({ channel, onClose, onSaved }: { channel?: Channel
   const isComplete = name.name !== "" && required.every((key) => readValue(key) || isStoredSecret(key));
 
   const renderField = (key: Option): JSX.Element => {
-    const field = { label: t.options[key], value: readValue(key), onChange: (value: string) => setTyped({ ...typed, [key]: value }) };
+    const field = { label: words.channelOptions[key], value: readValue(key), onChange: (value: string) => setTyped({ ...typed, [key]: value }) };
     const choices = CHOICES[key]?.map(([value, label]) => [value, label || words.none] as const);
-    if (choices) return <SelectField key={key} {...field} options={[["", t.byDefault], ...choices]} />;
-    const hint = isStoredSecret(key) ? t.keepSecret : isSecret(key) ? t.secretHint : key === "recipients" ? t.recipientsHint : undefined;
+    if (choices) return <SelectField key={key} {...field} options={[["", words.byDefault], ...choices]} />;
+    const hint = isStoredSecret(key) ? words.keepSecret : isSecret(key) ? words.secretHint : key === "recipients" ? words.recipientsHint : undefined;
     return (
       <TextField key={key} {...field} hint={hint} placeholder={PLACEHOLDERS[key]} required={required.includes(key) && !isStoredSecret(key)}
         type={isSecret(key) ? "password" : "text"} autocomplete={isSecret(key) ? "new-password" : "off"} />
@@ -91,10 +90,10 @@ export function ChannelDialog({ channel, onClose, onSaved }: { channel?: Channel
     onSaved?.(name);
   };
   return (
-    <StatementDialog title={channel ? words.editTitle(displayName(name)) : t.newChannel} submitLabel={channel ? common.save : common.create} onClose={onClose}
+    <StatementDialog title={channel ? words.editTitle(displayName(name)) : words.newChannel} submitLabel={channel ? common.save : common.create} onClose={onClose}
       statement={isComplete ? write(false) : null} shownStatement={write(true) || words.unchanged} disabled={!write(false)} onDone={finish}>
       {!channel && <NameField value={name} onChange={setName} />}
-      {!channel && <SelectField label={common.type} value={type} onChange={setType} options={Object.entries(t.channelTypes)} />}
+      {!channel && <SelectField label={common.type} value={type} onChange={setType} options={Object.entries(words.channelTypes)} />}
       <div class="field-row">{keys.map(renderField)}</div>
     </StatementDialog>
   );

@@ -1,8 +1,8 @@
 // The fields of a named chart, in the SQL editor's dialog and on the chart's own form.
 
 import type { JSX } from "preact";
-import { closeExpression } from "../automation/definition.ts";
-import { words } from "../automation/messages.ts";
+import { closeExpression } from "./definition.ts";
+import { words } from "./messages.ts";
 import { TextAreaField, TextField } from "../ui/index.ts";
 
 export interface ChartDraft {
