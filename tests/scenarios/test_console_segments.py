@@ -155,7 +155,9 @@ class Segments(ConsoleTest):
         expect(page.get_by_role("link", name="Edit rule")).to_be_visible()
         self.assertEqual(self.db.run(definition), before)
         self.assertIn("9007199254740993", self.db.run("SELECT rule FROM sys.segment_rules"))
+        # A rule follows a rename, but no longer compiles once its column cannot be filtered.
         self.db.run("ALTER TABLE customers RENAME city TO town")
+        self.db.run("ALTER TABLE customers ALTER COLUMN town SET (filterable = false)")
         page.reload()
         expect(page.get_by_role("region", name="Conditions")).to_contain_text(
             re.compile("no longer matches.*e.town", re.S)

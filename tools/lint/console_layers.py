@@ -7,8 +7,8 @@ from pathlib import Path
 
 SOURCE = Path("clients/console/src")
 # The files and folders of SOURCE, from the bottom up. Each may import only those before it.
-LAYERS = ["store", "preferences", "router", "api", "i18n", "registry", "ui", "object", "automation", "pages"]
-LAYERS += ["shell", "main"]
+LAYERS = ["store", "preferences", "router", "api", "i18n", "registry", "ui", "comparison", "object"]
+LAYERS += ["automation", "pages", "shell", "main"]
 RELATIVE_IMPORT = re.compile(r"""\b(?:from|import)\s*\(?\s*["'`](\.\.?/[^"'`]+)""")
 
 

@@ -19,6 +19,7 @@ export const en = {
   name: "Name", schema: "Schema", owner: "Owner", comment: "Comment", type: "Type", status: "Status", time: "Time",
   noRows: "Nothing here yet", noMatches: "Nothing matches",
   showMore: (count: number) => `Show more (${count.toLocaleString("en")} left)`,
+  previousPage: "Previous page", nextPage: "Next page", rowRange: (first: string, last: string) => `Rows ${first} to ${last}`,
   statement: "Statement", statementToRun: "This statement will run", incomplete: "Fill in the form to see the statement.",
   serverSaid: "Done, with a message from the server", dismiss: "Dismiss",
   openInEditor: "Open in SQL editor", hint: "Hint", chart: "Chart", breadcrumb: "Breadcrumb",

@@ -21,6 +21,7 @@ export const zh: typeof en = {
   name: "名称", schema: "模式", owner: "所有者", comment: "备注", type: "类型", status: "状态", time: "时间",
   noRows: "暂无数据", noMatches: "没有匹配的结果",
   showMore: (count) => `显示更多（还有 ${count.toLocaleString("zh")} 条）`,
+  previousPage: "上一页", nextPage: "下一页", rowRange: (first, last) => `第 ${first} 至 ${last} 行`,
   statement: "语句", statementToRun: "将执行以下语句", incomplete: "填写表单后，这里会显示语句。",
   serverSaid: "已完成，服务器有以下提示", dismiss: "知道了",
   openInEditor: "在 SQL 编辑器中打开", hint: "提示", chart: "图表", breadcrumb: "当前位置",

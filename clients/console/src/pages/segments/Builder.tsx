@@ -4,6 +4,7 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { useQuery } from "../../api/hooks.ts";
 import { type QualifiedName, displayName, quoteLiteral, quoteName } from "../../api/quote.ts";
+import { Choice } from "../../comparison/controls.tsx";
 import { common } from "../../i18n/index.ts";
 import { getTimeZone } from "../../preferences.ts";
 import { buildObjectHref, buildPageHref } from "../../registry.ts";
@@ -14,7 +15,6 @@ import {
 import {
   ENTITIES, type Entity, type Fields, type Segment, isSameName, quoteSqlName, showSqlName, useFields, useSegment, writeInZone,
 } from "./catalog.ts";
-import { Choice } from "./controls.tsx";
 import { type Rule, createGroup, findFailedCondition, parseDraft, writeDraft } from "./draft.ts";
 import { EntityDialog } from "./Entities.tsx";
 import { t } from "./messages.ts";

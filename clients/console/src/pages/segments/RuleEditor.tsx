@@ -3,11 +3,12 @@
 import { type ComponentChildren, type JSX, createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { SqlError } from "../../api/error.ts";
+import { Choice, ComparisonInput, DateRange, IntervalInput, createComparison } from "../../comparison/controls.tsx";
+import { terms } from "../../comparison/messages.ts";
 import { formatNumber } from "../../i18n/format.ts";
 import { common } from "../../i18n/index.ts";
 import { Button, Menu, type MenuItem, describeError } from "../../ui/index.ts";
-import { type FieldTable, type Fields, type RelatedTable, findField, findRelated, getTableLabel, isSameName, showSqlName } from "./catalog.ts";
-import { Choice, ComparisonInput, DateRange, IntervalInput, createComparison } from "./controls.tsx";
+import { FREQUENT_VALUES, type FieldTable, type Fields, type RelatedTable, findField, findRelated, getTableLabel, isSameName, showSqlName } from "./catalog.ts";
 import {
   type Attribute, type Behaviour, COLUMN_MEASURES, type Condition, type Group, type Membership, copyCondition, createAttribute,
   createBehaviour, createGroup, createMembership, hasComparison,
@@ -46,7 +47,7 @@ function AttributeEditor({ table, value, onChange }: EditorProps<Attribute> & { 
       {value.negated && <Button isSmall icon="close" onClick={() => onChange({ ...value, negated: false })}>{t.not}</Button>}
       <Choice label={t.attribute} value={value.column} options={table.columns.map(({ name, label }) => [name, label])} onChange={setColumn} />
       {value.column && (
-        <ComparisonInput key={value.column} kind={field?.kind ?? "text"} source={field?.suggests ? [table.table, field.name] : undefined}
+        <ComparisonInput key={value.column} kind={field?.kind ?? "text"} source={field?.suggests ? { sql: FREQUENT_VALUES, params: [table.table, field.name] } : undefined}
           value={value} onChange={(comparison) => onChange({ ...value, ...comparison })} />
       )}
     </div>
@@ -89,7 +90,7 @@ function PeriodEditor({ table, value, onChange }: EditorProps<Behaviour> & { tab
   return (
     <>
       <Choice label={t.period} value={period} options={Object.entries(t.periods)} onChange={setPeriod} />
-      {within !== undefined && <IntervalInput label={t.amount} value={within} onChange={(text) => onChange({ ...value, within: text })} />}
+      {within !== undefined && <IntervalInput label={terms.amount} value={within} onChange={(text) => onChange({ ...value, within: text })} />}
       {hasDates && <DateRange value={[since ?? "", until ?? ""]} onChange={([from, to]) => onChange({ ...value, since: from, until: to })} />}
       {times.length > 1 && (period !== "ever" || value.measure === "sequence") && (
         <Choice label={t.timeColumn} value={time} options={times.map(({ name, label }) => [name, t.byTime(label)])}

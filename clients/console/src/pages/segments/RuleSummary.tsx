@@ -1,15 +1,17 @@
 // A rule in words.
 
 import type { JSX } from "preact";
+import { describeOperator, parseInterval } from "../../comparison/controls.tsx";
+import { terms } from "../../comparison/messages.ts";
+import { type Comparison, type FieldKind, INTERVAL_OPERATORS } from "../../comparison/model.ts";
 import { common, translateValue } from "../../i18n/index.ts";
-import { type FieldKind, type FieldTable, type Fields, findField, findRelated, getLabel, getTableLabel, showSqlName } from "./catalog.ts";
-import { describeOperator, parseInterval } from "./controls.tsx";
-import { type Behaviour, COLUMN_MEASURES, type Comparison, type Condition, type Group, INTERVAL_OPERATORS, hasComparison } from "./draft.ts";
+import { type FieldTable, type Fields, findField, findRelated, getLabel, getTableLabel, showSqlName } from "./catalog.ts";
+import { type Behaviour, COLUMN_MEASURES, type Condition, type Group, hasComparison } from "./draft.ts";
 import { t } from "./messages.ts";
 
 function describeInterval(text: string): string {
   const parsed = parseInterval(text);
-  return parsed ? `${parsed[0]} ${t.units[parsed[1]](parsed[0])}` : text;
+  return parsed ? `${parsed[0]} ${terms.units[parsed[1]](parsed[0])}` : text;
 }
 
 function ComparisonText({ kind, comparison: { op, values } }: { kind: FieldKind; comparison: Comparison }): JSX.Element {
@@ -17,8 +19,8 @@ function ComparisonText({ kind, comparison: { op, values } }: { kind: FieldKind;
     if (INTERVAL_OPERATORS.includes(op)) return describeInterval(value);
     return kind === "boolean" ? translateValue({ true: common.yes, false: common.no }, value) : value;
   };
-  const texts = op === "between" ? [values.join(` ${t.rangeTo} `)] : values.map(describe);
-  return <><span>{describeOperator(kind, op)}</span>{texts.map((text) => <span class="segments-chip">{text}</span>)}</>;
+  const texts = op === "between" ? [values.join(` ${terms.rangeTo} `)] : values.map(describe);
+  return <><span>{describeOperator(kind, op)}</span>{texts.map((text) => <span class="comparison-chip">{text}</span>)}</>;
 }
 
 function BehaviourText({ fields, behaviour }: { fields?: Fields; behaviour: Behaviour }): JSX.Element {
@@ -29,13 +31,13 @@ function BehaviourText({ fields, behaviour }: { fields?: Fields; behaviour: Beha
       <div class="segments-words">
         <span>{behaviour.negated ? t.hasNot : t.has}</span>
         <strong>{table ? getTableLabel(fields, table) : showSqlName(behaviour.table)}</strong>
-        {within && <><span>{t.periods.within}</span><span class="segments-chip">{describeInterval(within)}</span></>}
-        {since && <><span>{t.since}</span><span class="segments-chip">{since}</span></>}
-        {until && <><span>{t.until}</span><span class="segments-chip">{until}</span></>}
+        {within && <><span>{t.periods.within}</span><span class="comparison-chip">{describeInterval(within)}</span></>}
+        {since && <><span>{t.since}</span><span class="comparison-chip">{since}</span></>}
+        {until && <><span>{t.until}</span><span class="comparison-chip">{until}</span></>}
         {measure !== "exists" && <span>{translateValue(t.measures, measure)}</span>}
         {COLUMN_MEASURES.includes(measure) && <strong>{getLabel(table, behaviour.of)}</strong>}
         {hasComparison(behaviour) && <ComparisonText kind="number" comparison={behaviour} />}
-        {measure === "sequence" && <span class="segments-chip">{describeInterval(behaviour.window)}</span>}
+        {measure === "sequence" && <span class="comparison-chip">{describeInterval(behaviour.window)}</span>}
       </div>
       {filter.items.length > 0 && <GroupText table={table} title={t.where} group={filter} />}
       {measure === "sequence" && behaviour.steps.map((step, n) => <GroupText table={table} title={t.step(n + 1)} group={step} />)}

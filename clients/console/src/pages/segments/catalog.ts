@@ -3,8 +3,7 @@
 import { type Loading, useLoad, useQuery } from "../../api/hooks.ts";
 import { type QualifiedName, displayName, quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
 import { type Result, query } from "../../api/sql.ts";
-
-export type FieldKind = "text" | "label" | "number" | "boolean" | "time" | "list" | "other";
+import type { FieldKind } from "../../comparison/model.ts";
 
 export interface Field {
   name: string;
@@ -33,6 +32,8 @@ export interface Fields extends FieldTable {
   related: RelatedTable[];
   segments: { segment: string; name: string }[];
 }
+
+export const FREQUENT_VALUES = "SELECT sys.segment_values($1, $2, $3) AS found";
 
 export function useFields(entity: string | null): Loading<Fields> {
   const load = async (signal: AbortSignal): Promise<Fields> =>

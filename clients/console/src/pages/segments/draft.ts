@@ -1,15 +1,12 @@
 // A rule while it is edited, and its conversion from and to the JSON that the server compiles.
 
+import { type Comparison, LIST_OPERATORS, hasAmount, isComplete } from "../../comparison/model.ts";
+
 export type Rule = Record<string, unknown>;
 
 interface Part {
   id: number;
   negated: boolean;
-}
-
-export interface Comparison {
-  op: string;
-  values: string[];
 }
 
 export interface Group extends Part {
@@ -46,8 +43,6 @@ export interface Membership extends Part {
 
 export type Condition = Group | Attribute | Behaviour | Membership;
 
-export const LIST_OPERATORS = ["in", "not_in", "has_any", "has_all", "has_none"];
-export const INTERVAL_OPERATORS = ["within", "within_next", "older_than"];
 export const COLUMN_MEASURES = ["sum", "avg", "min", "max", "count_distinct"];
 
 let lastId = 0;
@@ -122,16 +117,9 @@ export function parseDraft(text: string): Group | null {
 
 /** Null while a value is missing. */
 function writeComparison({ op, values }: Comparison): Rule | null {
+  if (!isComplete({ op, values })) return null;
   if (op === "is_set" || op === "is_not_set") return { op };
-  if (LIST_OPERATORS.includes(op)) return values.length > 0 ? { op, value: values } : null;
-  if (op === "between") return values[0] && values[1] ? { op, value: values.slice(0, 2) } : null;
-  const isGiven = INTERVAL_OPERATORS.includes(op) ? hasAmount(values[0] ?? "") : values.length > 0;
-  return op && isGiven ? { op, value: values[0] } : null;
-}
-
-/** An interval whose number has been cleared is only a unit. */
-function hasAmount(interval: string): boolean {
-  return /\d/.test(interval);
+  return { op, value: LIST_OPERATORS.includes(op) ? values : op === "between" ? values.slice(0, 2) : values[0] };
 }
 
 export interface Written {

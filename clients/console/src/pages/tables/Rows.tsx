@@ -3,10 +3,9 @@
 import type { JSX } from "preact";
 import { useQuery } from "../../api/hooks.ts";
 import { type QualifiedName, quoteIdentifier, quoteName } from "../../api/quote.ts";
-import { formatNumber } from "../../i18n/format.ts";
 import { common } from "../../i18n/index.ts";
 import { type Query, changeHref, navigate, useRoute } from "../../router.ts";
-import { Button, Loaded, ResultTable, SearchField, SelectField } from "../../ui/index.ts";
+import { Loaded, Pager, ResultTable, SearchField, SelectField, parsePage } from "../../ui/index.ts";
 import { t } from "./messages.ts";
 
 const PAGE_ROWS = 50;
@@ -23,18 +22,15 @@ export function writeSelect(table: QualifiedName, columns: string[]): string {
 export function Rows({ table, columns }: { table: QualifiedName; columns: string[] }): JSX.Element {
   const { query } = useRoute();
   const [column, text, sort] = [query.get("column") ?? columns[0] ?? "", query.get("q") ?? "", query.get("sort") ?? ""];
-  const page = Math.max(1, Math.min(Number.parseInt(query.get("page") ?? "") || 1, 1_000_000));
+  const page = parsePage(query.get("page"));
   const change = (changes: Query): void => navigate(changeHref({ page: null, ...changes }), { replace: true });
   const clauses = [
     writeSelect(table, columns),
     text && `WHERE strpos(lower(${quoteIdentifier(column)}::text), lower($1)) > 0`,
     sort && `ORDER BY ${quoteIdentifier(sort.slice(1))} ${sort.startsWith("-") ? "DESC NULLS LAST" : "ASC"}`,
-    // One more row tells whether there is another page.
     `LIMIT ${PAGE_ROWS + 1} OFFSET ${(page - 1) * PAGE_ROWS}`,
   ];
   const state = useQuery(clauses.join(" "), text ? [text] : [], { debounceMs: text ? 250 : 0 });
-  const count = state.data?.rows.length ?? 0;
-  const first = (page - 1) * PAGE_ROWS + 1;
   const orders = columns.flatMap((name) => [[`+${name}`, t.ascending(name)] as const, [`-${name}`, t.descending(name)] as const]);
   return (
     <>
@@ -44,11 +40,7 @@ export function Rows({ table, columns }: { table: QualifiedName; columns: string
           <SearchField label={t.contains} value={text} onChange={(q) => change({ q })} />
           <SelectField label={t.sortBy} isLabelHidden value={sort} onChange={(order) => change({ sort: order })} options={[["", t.unsorted], ...orders]} />
         </div>
-        <div class="row">
-          {count > 0 && <span class="muted">{t.rowRange(formatNumber(first), formatNumber(first + Math.min(count, PAGE_ROWS) - 1))}</span>}
-          <Button icon="left" label={t.previous} disabled={page === 1} onClick={() => change({ page: String(page - 1) })} />
-          <Button icon="right" label={t.next} disabled={count <= PAGE_ROWS} onClick={() => change({ page: String(page + 1) })} />
-        </div>
+        <Pager page={page} size={PAGE_ROWS} count={state.data?.rows.length ?? 0} onChange={(next) => change({ page: String(next) })} />
       </div>
       <div aria-busy={state.isLoading}>
         <Loaded state={state}>

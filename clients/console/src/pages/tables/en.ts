@@ -8,7 +8,6 @@ export const en = {
   editColumn: (name: string) => `Edit column ${name}`,
   filterColumn: "Filter by column", contains: "Contains", sortBy: "Sort by", unsorted: "Unsorted",
   ascending: (name: string) => `${name}, ascending`, descending: (name: string) => `${name}, descending`,
-  previous: "Previous page", next: "Next page", rowRange: (first: string, last: string) => `Rows ${first} to ${last}`,
   nulls: "NULLs", distinct: "Distinct", minimum: "Minimum", median: "Median", mean: "Mean", maximum: "Maximum",
   sampled: (count: string) => `These figures describe the first ${count} rows.`, profileAll: "Use all rows",
   tier: "Tier", tiers: { hot: "Recent rows", cold: "Parquet" }, partition: "Partition", deleted: "Deleted rows", created: "Created",

@@ -10,7 +10,6 @@ export const zh: typeof en = {
   editColumn: (name) => `编辑列 ${name}`,
   filterColumn: "按列筛选", contains: "包含", sortBy: "排序", unsorted: "不排序",
   ascending: (name) => `${name}（升序）`, descending: (name) => `${name}（降序）`,
-  previous: "上一页", next: "下一页", rowRange: (first, last) => `第 ${first} 至 ${last} 行`,
   nulls: "空值", distinct: "不同值", minimum: "最小值", median: "中位数", mean: "平均值", maximum: "最大值",
   sampled: (count) => `以下数字基于前 ${count} 行。`, profileAll: "统计全部行",
   tier: "存储层", tiers: { hot: "近期数据", cold: "Parquet" }, partition: "分区", deleted: "已删除的行", created: "创建时间",

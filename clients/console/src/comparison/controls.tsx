@@ -2,12 +2,12 @@
 
 import type { JSX } from "preact";
 import { useId, useRef, useState } from "preact/hooks";
-import { useQuery } from "../../api/hooks.ts";
-import { common } from "../../i18n/index.ts";
-import { Icon, isComposing } from "../../ui/index.ts";
-import type { FieldKind } from "./catalog.ts";
-import { type Comparison, INTERVAL_OPERATORS, LIST_OPERATORS } from "./draft.ts";
-import { t } from "./messages.ts";
+import { useQuery } from "../api/hooks.ts";
+import { common } from "../i18n/index.ts";
+import { Icon, isComposing } from "../ui/index.ts";
+import { terms } from "./messages.ts";
+import { type Comparison, type FieldKind, INTERVAL_OPERATORS, LIST_OPERATORS } from "./model.ts";
+import "./comparison.css";
 
 interface ControlProps<T> {
   label: string;
@@ -28,7 +28,7 @@ export function Choice({ label, value, options, onChange }: ControlProps<string>
 function Input({ label, value, onChange, kind }: ControlProps<string> & { kind: FieldKind }): JSX.Element {
   const isDate = kind === "time" && /^(\d{4}-\d\d-\d\d)?$/.test(value);
   return (
-    <input aria-label={label} class={`segments-input-${kind}`} type={(isDate ? "date" : "text") as "text"} max={isDate ? "9999-12-31" : undefined}
+    <input aria-label={label} class={`comparison-input-${kind}`} type={(isDate ? "date" : "text") as "text"} max={isDate ? "9999-12-31" : undefined}
       inputMode={kind === "number" ? "decimal" : undefined} placeholder={label} value={value} autocomplete="off"
       onInput={(event) => onChange(kind === "number" ? event.currentTarget.value.normalize("NFKC").trim() : event.currentTarget.value)} />
   );
@@ -37,14 +37,14 @@ function Input({ label, value, onChange, kind }: ControlProps<string> & { kind: 
 export function DateRange({ value: [from, to], onChange }: Omit<ControlProps<string[]>, "label">): JSX.Element {
   return (
     <>
-      <Input label={t.from} kind="time" value={from} onChange={(text) => onChange([text, to])} />
-      <span class="muted">{t.rangeTo}</span>
-      <Input label={t.to} kind="time" value={to} onChange={(text) => onChange([from, text])} />
+      <Input label={terms.from} kind="time" value={from} onChange={(text) => onChange([text, to])} />
+      <span class="muted">{terms.rangeTo}</span>
+      <Input label={terms.to} kind="time" value={to} onChange={(text) => onChange([from, text])} />
     </>
   );
 }
 
-type Unit = keyof typeof t.units;
+type Unit = keyof typeof terms.units;
 
 /** The amount and unit of an interval such as "30 days"; null for other forms. */
 export function parseInterval(text: string): [string, Unit] | null {
@@ -58,16 +58,19 @@ export function IntervalInput({ label, value, onChange, isExact }: ControlProps<
   const [amount, unit] = parsed;
   const units: Unit[] = isExact ? ["minute", "hour", "day", "week"] : ["minute", "hour", "day", "week", "month", "year"];
   return (
-    <span class="segments-interval">
+    <span class="comparison-interval">
       <input aria-label={label} inputMode="numeric" maxLength={5} value={amount} autocomplete="off"
         onInput={(event) => onChange(`${event.currentTarget.value.normalize("NFKC").replace(/\D/g, "")} ${unit}s`)} />
-      <Choice label={t.unit} value={unit} options={units.map((key) => [key, t.units[key](amount)])} onChange={(next) => onChange(`${amount} ${next}s`)} />
+      <Choice label={terms.unit} value={unit} options={units.map((key) => [key, terms.units[key](amount)])} onChange={(next) => onChange(`${amount} ${next}s`)} />
     </span>
   );
 }
 
-/** The table and column whose frequent values are suggested. */
-export type Source = [string, string];
+/** A query for the values to suggest, as the array `found`. The typed text follows its parameters. */
+export interface Source {
+  sql: string;
+  params: string[];
+}
 
 /** Several values as chips. Text becomes a value with Enter or when the focus leaves, and pasted lines become one value each. */
 export function ValuePicker({ label, value: values, onChange, source }: ControlProps<string[]> & { source?: Source }): JSX.Element {
@@ -75,8 +78,8 @@ export function ValuePicker({ label, value: values, onChange, source }: ControlP
   const [text, setText] = useState("");
   const [isOpen, setOpen] = useState(false);
   const [active, setActive] = useState(-1);
-  const sql = source && isOpen ? "SELECT sys.segment_values($1, $2, $3) AS found" : null;
-  const found = useQuery<{ found: string[] }>(sql, [...(source ?? []), text.trim()], { debounceMs: text ? 200 : 0 }).data?.rows[0].found ?? [];
+  const sql = source && isOpen ? source.sql : null;
+  const found = useQuery<{ found: string[] }>(sql, [...(source?.params ?? []), text.trim()], { debounceMs: text ? 200 : 0 }).data?.rows[0].found ?? [];
   const matches = found.filter((value) => !values.includes(value) && value.toLowerCase().includes(text.trim().toLowerCase()));
   const options = isOpen ? matches : [];
   const add = (added: string[]): void => {
@@ -104,23 +107,23 @@ export function ValuePicker({ label, value: values, onChange, source }: ControlP
     add(lines.map((line) => line.trim()));
   };
   return (
-    <div class="segments-picker">
-      <div class="segments-chips" onClick={() => input.current!.focus()}>
+    <div class="comparison-picker">
+      <div class="comparison-chips" onClick={() => input.current!.focus()}>
         {values.map((value) => (
-          <span key={value} class="segments-chip">
+          <span key={value} class="comparison-chip">
             <span class="truncate">{value}</span>
-            <button type="button" aria-label={t.removeValue(value)}
+            <button type="button" aria-label={terms.removeValue(value)}
               onClick={(event) => { event.stopPropagation(); onChange(values.filter((other) => other !== value)); }}><Icon name="close" /></button>
           </span>
         ))}
         <input ref={input} role="combobox" aria-label={label} aria-expanded={options.length > 0} aria-controls={id} aria-autocomplete="list"
           aria-activedescendant={active in options ? `${id}-${active}` : undefined} autocomplete="off" autocapitalize="off" enterkeyhint="done"
-          placeholder={values.length > 0 ? "" : source ? t.chooseOrType : t.typeValues} value={text}
+          placeholder={values.length > 0 ? "" : source ? terms.chooseOrType : terms.typeValues} value={text}
           onInput={(event) => { setText(event.currentTarget.value); setActive(-1); setOpen(true); }}
           onFocus={() => setOpen(true)} onClick={() => setOpen(true)} onBlur={() => { add([text.trim()]); setOpen(false); }}
           onKeyDown={handleKey} onPaste={handlePaste} />
       </div>
-      <div id={id} class="segments-options" role="listbox" aria-label={t.suggestions} tabIndex={-1} hidden={options.length === 0}
+      <div id={id} class="comparison-options" role="listbox" aria-label={terms.suggestions} tabIndex={-1} hidden={options.length === 0}
         onMouseDown={(event) => event.preventDefault()}>
         {options.map((value, n) => (
           <div key={value} id={`${id}-${n}`} class="truncate" role="option" aria-selected={n === active} onClick={() => add([value])}>{value}</div>
@@ -141,8 +144,8 @@ const OPERATORS: Record<FieldKind, string[]> = {
 };
 
 export function describeOperator(kind: FieldKind, op: string): string {
-  const special: Record<string, string> = kind === "time" ? t.timeOperators : kind === "number" ? t.numberOperators : {};
-  return special[op] ?? (t.operators as Record<string, string>)[op] ?? op;
+  const special: Record<string, string> = kind === "time" ? terms.timeOperators : kind === "number" ? terms.numberOperators : {};
+  return special[op] ?? (terms.operators as Record<string, string>)[op] ?? op;
 }
 
 export function createComparison(kind: FieldKind): Comparison {
@@ -172,23 +175,23 @@ export function ComparisonInput({ kind, source, isNeverNull, value: comparison, 
   const renderValues = (): JSX.Element | null => {
     const [first = "", second = ""] = values;
     if (op === "is_set" || op === "is_not_set") return null;
-    if (LIST_OPERATORS.includes(op)) return <ValuePicker label={t.value} value={values} source={source} onChange={setValues} />;
-    if (INTERVAL_OPERATORS.includes(op)) return <IntervalInput label={t.amount} value={first || " days"} onChange={setOne} />;
-    if (kind === "boolean") return <Choice label={t.value} value={first} options={[["true", common.yes], ["false", common.no]]} onChange={setOne} />;
-    if (op !== "between") return <Input label={t.value} kind={kind} value={first} onChange={setOne} />;
+    if (LIST_OPERATORS.includes(op)) return <ValuePicker label={terms.value} value={values} source={source} onChange={setValues} />;
+    if (INTERVAL_OPERATORS.includes(op)) return <IntervalInput label={terms.amount} value={first || " days"} onChange={setOne} />;
+    if (kind === "boolean") return <Choice label={terms.value} value={first} options={[["true", common.yes], ["false", common.no]]} onChange={setOne} />;
+    if (op !== "between") return <Input label={terms.value} kind={kind} value={first} onChange={setOne} />;
     if (kind === "time") return <DateRange value={[first, second]} onChange={setValues} />;
     return (
       <>
-        <Input label={t.from} kind={kind} value={first} onChange={(text) => setValues([text, second])} />
-        <span class="muted">{t.rangeTo}</span>
-        <Input label={t.to} kind={kind} value={second} onChange={(text) => setValues([first, text])} />
+        <Input label={terms.from} kind={kind} value={first} onChange={(text) => setValues([text, second])} />
+        <span class="muted">{terms.rangeTo}</span>
+        <Input label={terms.to} kind={kind} value={second} onChange={(text) => setValues([first, text])} />
       </>
     );
   };
   const operators = [...OPERATORS[kind], ...(isNeverNull ? [] : ["is_set", "is_not_set"])];
   return (
     <>
-      <Choice label={t.operator} value={op} options={operators.map((name) => [name, describeOperator(kind, name)])} onChange={setOperator} />
+      <Choice label={terms.operator} value={op} options={operators.map((name) => [name, describeOperator(kind, name)])} onChange={setOperator} />
       {renderValues()}
     </>
   );
