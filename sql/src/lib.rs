@@ -40,6 +40,7 @@ const FEATURES: &[fn(&mut Registry)] = &[
     sightline_datatypes::register,
     sightline_routines::register,
     sightline_models::register,
+    sightline_metrics::register,
     sightline_packs::register,
     sightline_rules::register,
     sightline_campaigns::register,

@@ -62,7 +62,9 @@ pub(crate) const FORMAT_CONSTRAINTS: u32 = 14;
 pub(crate) const FORMAT_SHREDDING: u32 = 15;
 /// The format with tenants that have moved to another group.
 pub(crate) const FORMAT_MOVES: u32 = 16;
-const FORMAT_VERSION: u32 = FORMAT_MOVES;
+/// The format with metrics.
+pub(crate) const FORMAT_METRICS: u32 = 17;
+const FORMAT_VERSION: u32 = FORMAT_METRICS;
 const FORMAT_NAME: &str = "sightline data directory, format";
 pub(crate) const COMPUTE_MARKER: &str = "COMPUTE";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.

@@ -84,6 +84,16 @@ SILENCE ALERT ALL WHERE team = 'none' FOR '30 days';
 COMMENT ON CHANNEL hook IS 'on call';
 CREATE MASKING POLICY tidy (v text) RETURNS text AS trim(v);
 ALTER TABLE log ALTER what SET MASKING POLICY tidy, ALTER at SET (class = 'secret', display_name = '时间');
+CREATE TABLE mailboxes (address text UNIQUE, provider text);
+INSERT INTO mailboxes VALUES ('a@example.com', 'own');
+CREATE METRICS sales ON orders JOIN customers c ON c.id = customer_id JOIN mailboxes ON address = email
+  DIMENSIONS (provider LABEL 'it''s 邮箱')
+  MEASURES (sum(amount) AS total FORMAT 'cny', count(DISTINCT c.id) AS people, round(total / people) AS per_person);
+ALTER METRICS sales RENAME COLUMN total TO revenue;
+COMMENT ON COLUMN sales.people IS 'who bought';
+CREATE VIEW a_ratio AS SELECT provider, MEASURE(per_person) FROM sales GROUP BY 1;
+CREATE ENDPOINT a_total AS SELECT sum(people) FROM sales;
+GRANT SELECT (provider, people) ON METRICS sales TO analysts;
 GRANT SELECT ON totals, customers TO analysts;
 GRANT SELECT, MAINTAIN ON vip TO analysts WITH GRANT OPTION;
 GRANT USAGE ON CHANNEL hook, journal TO analysts;
@@ -104,6 +114,10 @@ STATE = [
     "SELECT name, unnest(privileges) FROM sys.objects ORDER BY 1, 2",
     """SELECT object_definition('template', '"App Schema".short')""",
     "TABLE optout ORDER BY id",
+    'SHOW CREATE METRICS "App Schema".sales',
+    "TABLE sys.measures ORDER BY position",
+    'TABLE "App Schema".a_ratio ORDER BY 1',
+    "SELECT column_name FROM information_schema.column_privileges WHERE table_name = 'sales' AND grantee = 'analysts'",
     "TABLE vip ORDER BY id",
     'TABLE "App Schema".买家 ORDER BY id',
     'TABLE "App Schema".both_of ORDER BY id',

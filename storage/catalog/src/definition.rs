@@ -11,8 +11,8 @@ use bytes::Bytes;
 use imbl::OrdMap;
 
 use crate::level::{
-    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, MOVES_LEVEL,
-    PRIVACY_LEVEL, SAFEGUARDS_LEVEL, SOURCES_LEVEL,
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, METRICS_LEVEL,
+    MOVES_LEVEL, PRIVACY_LEVEL, SAFEGUARDS_LEVEL, SOURCES_LEVEL,
 };
 
 /// The kind of an API key. Its subject is the role.
@@ -23,6 +23,9 @@ pub const EXTENSION_KIND: &str = "extension";
 
 /// The kind that makes its subject a partition. Its name is the OID of the parent.
 pub const PARTITION_KIND: &str = "partition bound";
+
+/// The kind that makes its subject, a view, metrics.
+pub const METRICS_KIND: &str = "metrics";
 
 /// The kinds that a server of feature level 3 knows. Any other kind needs a higher level, so none can be forgotten.
 const LEVEL_3_KINDS: [&str; 19] = [
@@ -106,6 +109,7 @@ impl Definition {
             EXTENSION_KIND => CONSTRAINTS_LEVEL,
             kind if LEVEL_14_KINDS.contains(&kind) => CONSTRAINTS_LEVEL,
             kind if LEVEL_16_KINDS.contains(&kind) => MOVES_LEVEL,
+            METRICS_KIND => METRICS_LEVEL,
             _ => PRIVACY_LEVEL,
         }
     }

@@ -2,7 +2,7 @@
 
 /// The highest feature level that this binary can apply. A new operation, field or rule of apply raises it, and is used only
 /// once [`ClusterDef::level`](crate::cluster::ClusterDef::level) has reached it.
-pub const LEVEL: u32 = 16;
+pub const LEVEL: u32 = 17;
 
 /// The level of policies, credentials, quotas, the audit log and backups.
 pub const DEFINITIONS_LEVEL: u32 = 3;
@@ -45,3 +45,6 @@ pub const SHREDDING_LEVEL: u32 = 15;
 
 /// The level of tenants that move to another group.
 pub const MOVES_LEVEL: u32 = 16;
+
+/// The level of metrics.
+pub const METRICS_LEVEL: u32 = 17;

@@ -156,6 +156,11 @@ impl TenantCatalog {
         self.views.values().find(|v| v.id == id)
     }
 
+    /// Whether the view was made by CREATE METRICS.
+    pub fn is_metrics(&self, view: ViewId) -> bool {
+        self.definitions.get(definition::METRICS_KIND, view.0, "").is_some()
+    }
+
     /// Whether a relation of the schema has the name.
     pub fn has_relation(&self, schema: SchemaId, name: &str) -> bool {
         let key = (schema, name.to_string());

@@ -110,7 +110,8 @@ fn collect_inputs<'a>(
 /// The tables with row security that a view reads under its owner's policies instead of its reader's. Empty if the view has
 /// `security_invoker`, even as false: its owner has then decided.
 pub fn list_bypassed_tables<'a>(catalog: &'a TenantCatalog, view: &ViewDef) -> Vec<&'a TableDef> {
-    if ViewSecurity::of(catalog, view.id.0).is_ok_and(|security| security.invoker.is_some()) {
+    let chooses_readers = ViewSecurity::of(catalog, view.id.0).is_ok_and(|security| security.invoker.is_some());
+    if chooses_readers || catalog.is_metrics(view.id) {
         return Vec::new();
     }
     // Other views and routines choose their readers themselves.

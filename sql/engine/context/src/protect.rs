@@ -23,7 +23,7 @@ pub struct Readers {
     pub reader: Identity,
     /// The owner of the innermost chart, which stands in for the session's role.
     chart_owner: Option<Identity>,
-    /// The callers of the enclosing charts. Their row policies and masks apply too.
+    /// The callers of the enclosing charts and metrics. Their row policies and masks apply too.
     callers: Vec<Identity>,
     /// The readers of the enclosing views. Their masks apply too.
     viewers: Vec<Identity>,
@@ -58,6 +58,9 @@ impl Readers {
             let is_invoker = ViewSecurity::of(catalog, view.id.0)?.is_invoker();
             inner.reader = if is_invoker { invoker.clone() } else { ctx.identity_of(view.owner)? };
             inner.viewers.push(self.reader.clone());
+            if catalog.is_metrics(view.id) {
+                inner.callers.extend([invoker.clone(), self.reader.clone()]);
+            }
             return Ok(inner);
         };
         inner.reader = ctx.identity_of(view.owner)?;

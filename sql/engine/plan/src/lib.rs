@@ -30,6 +30,7 @@ pub mod interrupt;
 mod json_paths;
 pub mod links;
 mod memory;
+pub mod metrics;
 mod output_columns;
 mod parameters;
 mod pipeline;
@@ -87,6 +88,8 @@ pub use self::execute::{conform, explain, run};
 use self::function::{advisory_lock, sequences, sleep};
 pub use self::index_expressions::can_index_expression;
 use self::relation::join_using;
+pub use self::relation::join_using::is_using_projection;
+pub use self::rewrite::aggregate_placement::is_aggregate;
 pub use self::rewrite::casts::TRY_CAST_PREFIX;
 pub use self::rewrite::from_functions::table_alias;
 pub use self::rewrite::pivot::check_fixed_columns;
@@ -399,6 +402,18 @@ fn to_plan(
     reading: &NameScope,
     base: Option<provider::Base>,
 ) -> Result<LogicalPlan> {
+    let asked = join_using::asked(&query);
+    complete_draft(ctx, draft_plan(ctx, query, parameters, reading, base)?, &asked, reading)
+}
+
+/// The plan as DataFusion's SQL planner makes it.
+fn draft_plan(
+    ctx: &Arc<QueryContext>,
+    query: ast::Query,
+    parameters: Vec<Option<FieldRef>>,
+    reading: &NameScope,
+    base: Option<provider::Base>,
+) -> Result<LogicalPlan> {
     let ready = PlannerRuntime::of(&ctx.database).state(&ctx.settings);
     let mut provider = provider::Provider {
         parameters: parameters.clone(),
@@ -408,14 +423,22 @@ fn to_plan(
     routine::plan_calls(&mut provider, &query)?;
     let planner = SqlToRel::new_with_options(&provider, parser_options());
     let mut context = PlannerContext::new().with_prepare_param_data_types(parameters);
-    let asked = join_using::asked(&query);
     let mut query = planner_bypass::marked(query);
     mark_calls(&mut query, takes_text);
     let statement = ast::Statement::Query(Box::new(query));
-    let plan = planner.sql_statement_to_plan_with_context(statement, &mut context).map_err(from_datafusion)?;
-    join_using::unambiguous(&plan, &asked).map_err(from_datafusion)?;
+    planner.sql_statement_to_plan_with_context(statement, &mut context).map_err(from_datafusion)
+}
+
+/// Runs the passes over a draft and its WITH queries. `asked` are the merged columns of USING that the query names.
+fn complete_draft(
+    ctx: &Arc<QueryContext>,
+    plan: LogicalPlan,
+    asked: &[datafusion::common::Column],
+    reading: &NameScope,
+) -> Result<LogicalPlan> {
+    join_using::unambiguous(&plan, asked).map_err(from_datafusion)?;
     let plan = materialized_cte::resolved(plan, &ctx.limits, &|plan| {
-        join_using::unambiguous(&plan, &asked).map_err(from_datafusion)?;
+        join_using::unambiguous(&plan, asked).map_err(from_datafusion)?;
         let parameters = !plan.get_parameter_names().map_err(from_datafusion)?.is_empty();
         let plan = pipeline::apply_pg_semantics(ctx, plan, reading)?;
         if reading.is_inspected { Ok(plan) } else { analyzed(ctx, plan, parameters) }
@@ -459,11 +482,16 @@ fn plan_view(ctx: &Arc<QueryContext>, view: &Arc<ViewDef>, scope: &NameScope) ->
 fn plan_stored(
     ctx: &Arc<QueryContext>,
     view: &ViewDef,
-    mut query: ast::Query,
+    query: ast::Query,
     parameters: Vec<Option<FieldRef>>,
     scope: &NameScope,
     base: Option<provider::Base>,
 ) -> Result<LogicalPlan> {
+    to_plan(ctx, rewrite_stored(ctx, view, query)?, parameters, scope, base)
+}
+
+/// A stored query in DataFusion's terms, with the names of a view.
+fn rewrite_stored(ctx: &Arc<QueryContext>, view: &ViewDef, mut query: ast::Query) -> Result<ast::Query> {
     if has_time(&query) {
         ctx.mark_uncacheable();
         ctx.limits.0.inputs.mark_unstable();
@@ -484,7 +512,7 @@ fn plan_stored(
     rewrite::name_ctids(ctx, &view.search_path, &mut query);
     let learned = rewrite::rewrite_view(&mut query, &view.name, &meanings);
     learned.check()?;
-    to_plan(ctx, query, parameters, scope, base)
+    Ok(query)
 }
 
 fn parameter_types(plan: &LogicalPlan, count: usize, known: impl Fn(usize) -> Option<SqlType>) -> Result<Vec<SqlType>> {

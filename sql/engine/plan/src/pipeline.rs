@@ -75,6 +75,8 @@ impl Pass {
 const PASSES: &[Pass] = &[
     // Runs first, since no other pass sees a deferred aggregate.
     Pass::new("restore_aggregates", |_, plan| deferred_aggregates::restore_aggregates(plan)),
+    // Runs while the scans that metrics are joined to still show their keys.
+    Pass::new("expand_metrics", crate::metrics::expand_metrics),
     // Runs before the next pass, which refuses every remaining scan that a privacy policy binds.
     Pass::new("plan_private_aggregates", protect::privacy::plan_private_aggregates).only_if(has_privacy_policies),
     Pass::new("expand_protected_tables", protect::expand_protected_tables).only_if(may_protect),

@@ -36,6 +36,7 @@ use crate::chart::named;
 use crate::datatype::{composites, domains, json_populate, row_values};
 use crate::endpoint;
 use crate::function::{sequences, transaction_time};
+use crate::metrics::MetricsSource;
 use crate::protect::{Protection, session_values};
 
 /// Views inside views deeper than this are an error: a view can't contain itself, but its text may be replaced.
@@ -232,6 +233,10 @@ impl ContextProvider for Provider<'_> {
                     None => select_rows(refused),
                 }
             }
+            Relation::View(view) if self.ctx.snapshot.catalog.is_metrics(view.id) => {
+                let scope = self.deeper(&view).and_then(|depth| self.scope.enter(self.ctx, &view, depth));
+                Ok(Arc::new(MetricsSource::enter(view, scope.map_err(to_df)?, refused)))
+            }
             Relation::View(view) => {
                 let plan = guarded(self.view(&view).map_err(to_df)?, &view, &refused)?;
                 let renamed = LogicalPlanBuilder::from(plan).build()?;
@@ -352,7 +357,7 @@ impl ContextProvider for Provider<'_> {
 }
 
 /// The view's columns, of which those that may not be read fail once a query needs them.
-fn guarded(plan: LogicalPlan, view: &ViewDef, refused: &[ColumnId]) -> Result<LogicalPlan> {
+pub(crate) fn guarded(plan: LogicalPlan, view: &ViewDef, refused: &[ColumnId]) -> Result<LogicalPlan> {
     if refused.is_empty() {
         return Ok(plan);
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use sightline_alerts::alert::silence::{ALL, Silence, list_silences};
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize, privileges};
-use sightline_context::catalog::dump::{DumpCatalog, DumpStatements, DumpedStatement};
+use sightline_context::catalog::dump::{DumpCatalog, DumpStatements, DumpViewStatements, DumpedStatement};
 use sightline_context::catalog::{access, history, objects, relation_shown};
 use sightline_context::object::{Object, primary_key};
 use sightline_context::query::{QueryContext, Relation};
@@ -77,9 +77,11 @@ pub(crate) fn build_catalog(ctx: &Arc<QueryContext>, warnings: &mut Vec<Notice>)
     let has_literals = export.qualify_queries()?;
     let (grouped, silences) = (find_grouped_queries(source)?, list_silences(ctx, ALL)?);
     let (statements, has_table_statements) = (list_statements(&export.ctx, None)?, export.add_table_statements()?);
+    let has_view_statements = export.add_view_statements()?;
     // A tenant that PostgreSQL can describe gets a dump that PostgreSQL can restore.
     let is_plain = !has_literals
         && !has_table_statements
+        && !has_view_statements
         && statements.is_empty()
         && source.roles.is_empty()
         && silences.is_empty()
@@ -151,6 +153,19 @@ impl Export {
             }
         }
         Ok(found)
+    }
+
+    /// Labels views with the statements that features store for them. Returns whether any view has some.
+    fn add_view_statements(&mut self) -> Result<bool> {
+        let count = self.labels.len();
+        for view in objects::views(&self.ctx) {
+            let lists = registry::entries::<DumpViewStatements>().iter().map(|hook| (hook.0)(&self.ctx, view));
+            let statements = lists.collect::<Result<Vec<_>>>()?.concat();
+            if !statements.is_empty() {
+                self.labels.push((view.id.0, encode_label(&Header::Table { statements }, "")));
+            }
+        }
+        Ok(self.labels.len() > count)
     }
 
     fn omit_object(&mut self, def: &ObjectDef, warnings: &mut Vec<Notice>) {

@@ -22,7 +22,7 @@ pub(crate) enum Header {
     Object(ObjectHeader),
     /// The SQL adds a table's primary key ahead of the data, since a `GROUP BY` may rely on it.
     PrimaryKey {},
-    /// The statements that features store for an ordinary table.
+    /// The statements that features store for an ordinary table or a view.
     Table { statements: Vec<DumpedStatement> },
 }
 

@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use sightline_storage::catalog::TableDef;
+use sightline_storage::catalog::{TableDef, ViewDef};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
 use sightline_types::ids::SchemaId;
@@ -45,6 +45,11 @@ pub struct DumpStatements(pub ListStatements);
 pub type ListStatements = fn(&QueryContext, Option<&TableDef>) -> Result<Vec<DumpedStatement>>;
 
 impl ExtensionPoint for DumpStatements {}
+
+/// Lists the statements that restore what a feature stores for a view. They run before the view's readers are created.
+pub struct DumpViewStatements(pub fn(&QueryContext, &ViewDef) -> Result<Vec<DumpedStatement>>);
+
+impl ExtensionPoint for DumpViewStatements {}
 
 /// A statement of a feature in a dump.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -84,6 +84,8 @@ impl RelationPlanner for Charts {
                     alias,
                     sample: None,
                 })?;
+                // The chart must see how each measure is computed.
+                let input = crate::metrics::expand_metrics(&self.ctx, input)?;
                 Lowering::new(input, context).plan(&call, self)?
             }
         };

@@ -198,6 +198,14 @@ fn find_protected(source: &Source) -> Option<&Protected> {
     source.downcast_ref::<DefaultTableSource>()?.table_provider.downcast_ref()
 }
 
+/// The stored rows of a protected source, and the columns that are masked in it.
+pub(crate) fn unwrap_rows(source: &Source) -> (&Source, Vec<ColumnId>) {
+    match find_protected(source) {
+        Some(found) => (&found.rows, found.protection.masks.iter().map(|mask| mask.column).collect()),
+        None => (source, Vec::new()),
+    }
+}
+
 /// Replaces the rows of a table by others with the same columns first, under the same protection.
 pub(crate) fn replace_rows(source: &Source, replace: impl FnOnce(&Source) -> Result<Source>) -> Result<Source> {
     let replace = |rows: &Source| crate::relation::partition::replace_rows(rows, replace);

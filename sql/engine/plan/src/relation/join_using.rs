@@ -14,7 +14,7 @@ use datafusion::functions::core::expr_fn::coalesce;
 use datafusion::logical_expr::planner::{PlannedRelation, RelationPlanner, RelationPlannerContext, RelationPlanning};
 use datafusion::logical_expr::type_coercion::binary::type_union_coercion;
 use datafusion::logical_expr::utils::{expand_wildcard, merge_schema};
-use datafusion::logical_expr::{Expr, ExprSchemable, Join, LogicalPlan, LogicalPlanBuilder, cast, lit};
+use datafusion::logical_expr::{Expr, ExprSchemable, Join, LogicalPlan, LogicalPlanBuilder, Projection, cast, lit};
 use datafusion::sql::sqlparser::ast::{self, JoinConstraint, TableFactor};
 use sightline_functions::error::to_datafusion;
 use sightline_passes::coerce::{element_types, final_types};
@@ -273,6 +273,12 @@ fn qualifier(constraint: &JoinConstraint) -> TableReference {
 
 /// What the columns that a USING compares are called below its join.
 const KEY: &str = "__using_";
+
+/// Whether a projection only copies the keys of a USING below its join, or merges them above it.
+pub fn is_using_projection(projection: &Projection) -> bool {
+    let schemas = [&projection.schema, projection.input.schema()];
+    schemas.iter().flat_map(|schema| schema.fields()).any(|field| field.name().starts_with(KEY))
+}
 
 /// The columns that `*` stands for.
 fn visible(plan: &LogicalPlan) -> Result<Vec<Column>> {

@@ -50,6 +50,11 @@ fn find_partition(source: &Source) -> Option<&PartitionRows> {
     source.downcast_ref::<DefaultTableSource>()?.table_provider.downcast_ref()
 }
 
+/// The partition that a source stands for.
+pub(crate) fn find_definition(source: &Source) -> Option<&Arc<TableDef>> {
+    find_partition(source).map(|found| &found.partition)
+}
+
 /// Replaces the rows of a table, or those of a partition's root.
 pub(crate) fn replace_rows(source: &Source, replace: impl FnOnce(&Source) -> Result<Source>) -> Result<Source> {
     match find_partition(source) {

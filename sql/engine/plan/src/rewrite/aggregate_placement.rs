@@ -96,7 +96,8 @@ pub(super) fn has_window(expr: &Expr) -> bool {
     refuse_windows(expr, "").is_err()
 }
 
-pub(super) fn is_aggregate(f: &Function) -> bool {
+/// Whether it calls a built-in aggregate, and not as a window function.
+pub fn is_aggregate(f: &Function) -> bool {
     f.over.is_none() && AGGREGATES.contains(&plain_name(f))
 }
 

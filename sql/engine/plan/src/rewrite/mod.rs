@@ -3,7 +3,7 @@
 //! It names columns as PostgreSQL does, makes small integers `integer`, takes `pg_catalog.` off functions and operators,
 //! turns casts to `reg*` types into functions, and finds the types of parameters that a cast or a LIMIT tells.
 
-mod aggregate_placement;
+pub(crate) mod aggregate_placement;
 mod aggregates;
 mod array_bounds;
 mod arrays;

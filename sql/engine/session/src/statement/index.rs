@@ -153,6 +153,9 @@ fn drop(session: &mut Session, drop: &DropIndex) -> Result<()> {
         table::drop_broken(session, &ctx, &mut table, &what, &what, drop.cascade)?;
         session.apply(allowed, vec![Op::PutTable(table)])?;
         table::partition::propagate(session, &ctx, allowed, old, false)?;
+        if index.unique {
+            crate::hooks::check_relation_change(&*session.context()?, &[def.id.0])?;
+        }
     }
     Ok(())
 }

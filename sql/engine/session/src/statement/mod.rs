@@ -41,7 +41,7 @@ pub mod table;
 mod tenant;
 mod tuning;
 mod user_type;
-mod view;
+pub mod view;
 
 use datafusion::scalar::ScalarValue;
 use futures::future::BoxFuture;
@@ -51,6 +51,7 @@ use sightline_context::notify::Change;
 use sightline_context::query::QueryContext;
 use sightline_integrity::ledger::Due;
 use sightline_syntax::parser::definition::{AlterAction, Kind};
+use sightline_syntax::parser::feature::metrics::CreateMetrics;
 use sightline_syntax::parser::feature::routine::RoutineStatement;
 use sightline_syntax::parser::object::Verb;
 use sightline_syntax::parser::{Body, utility};
@@ -236,7 +237,9 @@ fn may_replace_query(body: &Body) -> bool {
             Verb::Create(create) => create.or_replace,
             verb => matches!(verb, Verb::Alter { .. } | Verb::Drop { .. }),
         },
-        Body::Feature(statement) => statement.downcast::<RoutineStatement>().is_some(),
+        Body::Feature(statement) => {
+            statement.downcast::<RoutineStatement>().is_some() || statement.downcast::<CreateMetrics>().is_some()
+        }
         _ => false,
     }
 }

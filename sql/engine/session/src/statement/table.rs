@@ -47,7 +47,8 @@ pub(super) use self::alter::{alter, any_row, drop_column, name_all_rows, new_sch
 pub(super) use self::constraints::{cluster_on, drop_broken, tell};
 pub use self::create::exists;
 pub(super) use self::create::{column_type, create, create_as, default_text, is_system_column};
-pub(super) use self::dependents::{check_views, dependent_views};
+pub use self::dependents::check_views;
+pub(super) use self::dependents::dependent_views;
 pub(crate) use self::foreign_keys::check_key_types;
 pub(super) use self::keys::{free_name, joined};
 pub(crate) use self::partition::invalidate_writes;

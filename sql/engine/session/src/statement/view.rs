@@ -28,6 +28,15 @@ use crate::answer::Answer;
 use crate::session::Session;
 
 pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answer> {
+    define_view(session, create, false).map(|_| done("CREATE VIEW"))
+}
+
+/// Creates or replaces a view, and returns its schema and name. One that `is_metrics` may change its columns, and its caller
+/// checks the readers.
+///
+/// # Errors
+/// Those of CREATE VIEW.
+pub fn define_view(session: &mut Session, create: &CreateView, is_metrics: bool) -> Result<(SchemaId, String)> {
     let mut ctx = session.context()?;
     let mut reads = dependencies::relations_of(&ctx, &create.query);
     sightline_context::object::endpoint::check_stored_reads(&ctx.snapshot.catalog, &reads)?;
@@ -94,8 +103,10 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
     let catalog = &ctx.snapshot.catalog;
     if let (true, Some(old)) = (create.or_replace, catalog.views.get(&key)) {
         allowed = authorize(&ctx.identity, Action::ChangeView(old))?;
-        replaces(old, &view)?;
-        check_collations(&ctx, old, &collations)?;
+        if !is_metrics {
+            replaces(&ctx, old, &view)?;
+            check_collations(&ctx, old, &collations)?;
+        }
         if view.depends_on.contains(&old.id.0) || reads_itself(&ctx, old, &view) {
             let text = format!("infinite recursion detected in rules for relation \"{}\"", old.name);
             return Err(Error::new(SqlState::new("42P17"), text));
@@ -107,8 +118,10 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         session.apply(allowed, [Op::PutView(view)].into_iter().chain(security.store(catalog, old.id.0)).collect())?;
         store_collations(session, allowed, &key, collations)?;
         table::pin_published(session, &ctx, allowed, old.id.0)?;
-        warn_of_bypass(session, &key)?;
-        return Ok(done("CREATE VIEW"));
+        if !is_metrics {
+            warn_of_bypass(session, &key)?;
+        }
+        return Ok(key);
     }
     let other = catalog.tables.contains_key(&key) || catalog.sequences.contains_key(&key);
     if other && create.or_replace {
@@ -124,10 +137,10 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         let created = catalog.views.get(&key).ok_or_else(|| Error::internal("a new view is missing"))?;
         session.apply(allowed, Vec::from_iter(security.store(&catalog, created.id.0)))?;
     }
-    if !temporary && may_protect(&ctx) {
+    if !temporary && !is_metrics && may_protect(&ctx) {
         warn_of_bypass(session, &key)?;
     }
-    Ok(done("CREATE VIEW"))
+    Ok(key)
 }
 
 fn store_collations(
@@ -176,7 +189,11 @@ fn reads_itself(ctx: &QueryContext, old: &ViewDef, new: &ViewDef) -> bool {
 }
 
 /// A replacement keeps the columns that there are: others may read them.
-fn replaces(old: &ViewDef, new: &ViewDef) -> Result<()> {
+fn replaces(ctx: &QueryContext, old: &ViewDef, new: &ViewDef) -> Result<()> {
+    if ctx.snapshot.catalog.is_metrics(old.id) {
+        let error = Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is metrics, not a view", old.name));
+        return Err(error.hint("Use CREATE OR REPLACE METRICS."));
+    }
     let refuse = |text: String| Error::new(SqlState::INVALID_TABLE_DEFINITION, text);
     if new.columns.len() < old.columns.len() {
         return Err(refuse("cannot drop columns from view".to_string()));

@@ -21,7 +21,7 @@ const GENERATED_LINES: u64 = 1 << 32;
 const USER_SCHEMAS: &str = "NOT IN ('pg_catalog', 'information_schema')";
 
 /// The words after SHOW, and a query with the columns `schema_name` and `name`. The system's schemas are left out.
-const IN_SCHEMAS: [(&str, &str); 8] = [
+const IN_SCHEMAS: [(&str, &str); 9] = [
     ("TABLES", "table_schema AS schema_name, table_name AS name, table_type AS type FROM information_schema.tables"),
     ("VIEWS", "schemaname AS schema_name, viewname AS name, viewowner AS owner, definition FROM pg_views"),
     (
@@ -46,6 +46,7 @@ const IN_SCHEMAS: [(&str, &str); 8] = [
     ),
     ("FUNCTIONS", "schema_name, name, arguments, result, kind, language, owner, comment FROM sys.functions"),
     ("SOURCES", "* FROM sys.sources"),
+    ("METRICS", "schema_name, name, time_column, dimensions, measures, owner, comment FROM sys.metric_views"),
 ];
 
 /// The words after SHOW, and a query with the column `name`.
@@ -75,6 +76,9 @@ pub(super) fn parse_statement(p: &mut Parser, text: &str) -> Result<Option<Strin
     }
     if words(p, &["SHOW", "CREATE", "TABLE"]) || words(p, &["SHOW", "CREATE", "VIEW"]) {
         return Ok(Some(format!("SELECT relation_definition({}) AS definition", parse_relation(p)?)));
+    }
+    if words(p, &["SHOW", "CREATE", "METRICS"]) {
+        return Ok(Some(format!("SELECT sys.metrics_definition({}) AS definition", parse_relation(p)?)));
     }
     if words(p, &["SHOW", "CREATE", "SOURCE"]) {
         return Ok(Some(format!("SELECT definition FROM sys.sources WHERE source_id = {}::oid", parse_relation(p)?)));

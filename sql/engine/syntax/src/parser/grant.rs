@@ -175,8 +175,10 @@ fn on(p: &mut Parser) -> Result<Result<On, &'static str>, ParserError> {
             if let Some(other) = OTHERS.into_iter().find(|o| is_word(p, 0, o) && names) {
                 return Ok(Err(other));
             }
-            if names {
-                words(p, &["TABLE"]);
+            // In `ON metrics, t` and `ON metrics.t` the word is a name.
+            let is_metrics = is_word(p, 0, "METRICS") && matches!(p.peek_nth_token_ref(1).token, Token::Word(_));
+            if names && (is_metrics || is_word(p, 0, "TABLE")) {
+                p.advance_token();
             }
             On::Tables(objects(p)?)
         }

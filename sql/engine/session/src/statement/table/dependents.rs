@@ -221,7 +221,7 @@ fn referring(ctx: &QueryContext, oids: &[u32]) -> Vec<(String, u32)> {
 ///
 /// # Errors
 /// What `refused` says.
-pub(crate) fn check_views(ctx: &Arc<QueryContext>, oids: &[u32], refused: impl Fn(&ViewDef) -> Error) -> Result<()> {
+pub fn check_views(ctx: &Arc<QueryContext>, oids: &[u32], refused: impl Fn(&ViewDef) -> Error) -> Result<()> {
     crate::hooks::check_relation_change(ctx, oids)?;
     super::policies::check_readers(ctx, oids)?;
     for view in dependent_views(ctx, oids) {

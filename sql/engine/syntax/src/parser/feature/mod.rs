@@ -10,6 +10,7 @@ pub mod foreign;
 pub mod hypertable;
 pub mod link;
 pub mod mask;
+pub mod metrics;
 pub mod network;
 pub mod pack;
 pub mod policy;
@@ -96,6 +97,7 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     foreign::parse_statement,
     link::parse_statement,
     mask::parse_statement,
+    metrics::parse_statement,
     network::parse_statement,
     pack::parse_statement,
     policy::parse_statement,
