@@ -109,6 +109,16 @@ static PACKS: [Pack; 8] = [
     },
 ];
 
+/// The columns that were appended to `pack.table` after its release. A bound relation may lack them, and `sys.generate` returns
+/// them only on request, because the generators of installed packs insert all its columns into their tables.
+pub(crate) fn list_added_columns(table: &str) -> &'static [&'static str] {
+    match table {
+        "customers.customers" => &["type", "channel", "size"],
+        "orders.orders" => &["service_type", "category"],
+        _ => &[],
+    }
+}
+
 impl Pack {
     pub(crate) fn find(name: &str) -> Result<&'static Pack> {
         PACKS.iter().find(|pack| pack.name == name).ok_or_else(|| {

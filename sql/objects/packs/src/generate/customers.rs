@@ -27,6 +27,16 @@ const SOURCES: [(i64, Label); 5] = [
     (13, ("Partner", "合作伙伴")),
     (9, ("Event", "展会")),
 ];
+const TYPES: [(i64, Label); 4] = [
+    (62, ("Business", "企业")),
+    (18, ("Reseller", "经销商")),
+    (12, ("Public sector", "公共机构")),
+    (8, ("Non-profit", "非营利组织")),
+];
+const WEBSITE: Label = ("Website", "官网");
+const MARKETPLACE: Label = ("Marketplace", "应用市场");
+const PHONE: Label = ("Phone", "电话销售");
+const FIELD_SALES: Label = ("Field sales", "上门销售");
 
 pub(super) static CUSTOMERS: Dataset = Dataset {
     name: "customers.customers",
@@ -43,6 +53,9 @@ pub(super) static CUSTOMERS: Dataset = Dataset {
         ("created_at", TimestampTz),
         ("inactive_since", TimestampTz),
         ("churned_at", TimestampTz),
+        ("type", Text),
+        ("channel", Text),
+        ("size", Text),
     ],
     pace: Pace::Rated {
         slots_per_row: PEAK,
@@ -62,19 +75,35 @@ fn write_customer(request: &Request, slot: &mut Slot, rows: &mut Rows) {
     let churned_at = inactive_since.map(|time| time + INACTIVE_DAYS * DAY);
     if request.has_change([Some(created_at), inactive_since, churned_at]) {
         let industry = random.choose_weighted(&INDUSTRIES);
+        let name = write_company(random.choose(&COMPANY_NAMES), industry, request.locale);
+        let (source, region) = (random.choose_weighted(&SOURCES), random.choose_weighted(&REGIONS));
+        let seats = 1 + random.draw_skewed(seats_max);
+        let (size, channels) = classify_size(seats);
         rows.push([
             slot.number.into(),
-            write_company(random.choose(&COMPANY_NAMES), industry, request.locale).into(),
+            name.into(),
             write_email("customer", slot.number).into(),
-            request.translate(random.choose_weighted(&SOURCES)),
+            request.translate(source),
             request.translate(industry),
-            request.translate(random.choose_weighted(&REGIONS)),
+            request.translate(region),
             request.translate(plan),
-            (1 + random.draw_skewed(seats_max)).into(),
+            seats.into(),
             tickets.into(),
             created_at.into(),
             request.keep_past(inactive_since).into(),
             request.keep_past(churned_at).into(),
+            request.translate(random.choose_weighted(&TYPES)),
+            request.translate(random.choose_weighted(&channels)),
+            request.translate(size),
         ]);
+    }
+}
+
+/// Returns the size of a customer, and the channels through which customers of that size buy.
+fn classify_size(seats: i64) -> (Label, [(i64, Label); 3]) {
+    match seats {
+        ..=10 => (("Small", "小型"), [(60, WEBSITE), (25, MARKETPLACE), (15, PHONE)]),
+        11..=50 => (("Medium", "中型"), [(45, PHONE), (30, WEBSITE), (25, FIELD_SALES)]),
+        _ => (("Large", "大型"), [(75, FIELD_SALES), (20, PHONE), (5, WEBSITE)]),
     }
 }

@@ -31,6 +31,7 @@ use self::calendar::Calendar;
 use self::dataset::{Dataset, Request, Rows};
 use crate::build_value_error;
 use crate::locale::Locale;
+use crate::pack::list_added_columns;
 
 pub(crate) const SECOND: i64 = 1_000_000;
 pub(crate) const MINUTE: i64 = 60 * SECOND;
@@ -59,7 +60,7 @@ static DATASETS: [&Dataset; 10] = [
 ];
 
 pub(crate) fn register(registry: &mut Registry) {
-    let parameters = &["dataset", "start", "finish", "rate", "seed", "locale"];
+    let parameters = &["dataset", "start", "finish", "rate", "seed", "locale", "version"];
     RelationFunction { name: "generate", parameters, required: 1, plan: plan_call }.register(
         registry,
         "The sample data of a pack for a period. The same arguments and time zone always give the same rows.",
@@ -81,6 +82,12 @@ fn plan_call(call: &mut RelationCall<'_>) -> Result<LogicalPlan> {
         Error::new(SqlState::UNDEFINED_OBJECT, format!("data set \"{name}\" does not exist"))
             .hint(format!("Valid data sets are {}.", DATASETS.map(|dataset| dataset.name).join(", ")))
     })?;
+    let width = match call.constant("version", &SqlType::Integer)? {
+        None | Some(ScalarValue::Int32(Some(1))) => dataset.columns.len() - list_added_columns(dataset.name).len(),
+        Some(ScalarValue::Int32(Some(2))) => dataset.columns.len(),
+        Some(_) => return Err(build_value_error("version must be 1 or 2")),
+    };
+    let generator = Generator { dataset, columns: &dataset.columns[..width] };
     // The arguments are the columns of one input row, so they can be parameters and subqueries.
     let mut columns = Vec::new();
     for (name, ty) in [
@@ -93,24 +100,28 @@ fn plan_call(call: &mut RelationCall<'_>) -> Result<LogicalPlan> {
         columns.push((name, call.setting(name, &ty)?.unwrap_or_else(|| cast_to(lit(ScalarValue::Null), &ty))));
     }
     let input = Input::new(LogicalPlanBuilder::empty(true).build().map_err(from_datafusion)?, columns);
-    call.process(input, Vec::new(), Vec::new(), Feed::Batches { parallel: false }, Generator(dataset))
+    call.process(input, Vec::new(), Vec::new(), Feed::Batches { parallel: false }, generator)
 }
 
-#[derive(Debug)]
-struct Generator(&'static Dataset);
+#[derive(Clone, Copy, Debug)]
+struct Generator {
+    dataset: &'static Dataset,
+    /// The first columns of the data set: those of the requested version.
+    columns: &'static [(&'static str, SqlType)],
+}
 
 impl Processor for Generator {
     fn output_fields(&self, _: &Schema) -> Result<Vec<Field>> {
-        Ok(self.0.columns.iter().map(|(name, ty)| ty.field(name, true)).collect())
+        Ok(self.columns.iter().map(|(name, ty)| ty.field(name, true)).collect())
     }
 
     fn start(&self, _: &mut Run) -> Result<Box<dyn Worker>> {
-        Ok(Box::new(Cursor { dataset: self.0, request: None, slots: Vec::new() }))
+        Ok(Box::new(Cursor { generator: *self, request: None, slots: Vec::new() }))
     }
 }
 
 struct Cursor {
-    dataset: &'static Dataset,
+    generator: Generator,
     /// None until the arguments have arrived.
     request: Option<Request>,
     /// The slots that are still to be read, the earliest last.
@@ -119,12 +130,13 @@ struct Cursor {
 
 impl Worker for Cursor {
     fn push(&mut self, batch: &RecordBatch, _: &[Range<usize>], run: &mut Run) -> Result<()> {
+        let dataset = self.generator.dataset;
         let argument = |index: usize| Value::of(batch.column(index), 0);
         let period = match (argument(0).int(), argument(1).int()) {
-            _ if self.dataset.is_static() => TIMES,
+            _ if dataset.is_static() => TIMES,
             (Some(start), Some(finish)) if TIMES.contains(&start) && TIMES.contains(&finish) => start..finish,
             (Some(_), Some(_)) => return Err(build_value_error("start and finish must be in the years 2001 to 2199")),
-            _ => return Err(build_value_error(format!("data set \"{}\" needs start and finish", self.dataset.name))),
+            _ => return Err(build_value_error(format!("data set \"{}\" needs start and finish", dataset.name))),
         };
         if period.start > period.end {
             return Err(build_value_error("start must not be later than finish"));
@@ -136,7 +148,7 @@ impl Worker for Cursor {
         let seed = argument(3).int().unwrap_or(0);
         let locale = argument(4).text().map_or(Ok(Locale::default()), Locale::parse)?;
         let request = Request { period, rate, seed, locale, calendar: Calendar { zone: run.zone, seed } };
-        self.slots = self.dataset.list_slots(&request);
+        self.slots = dataset.list_slots(&request);
         self.slots.reverse();
         self.request = Some(request);
         Ok(())
@@ -145,16 +157,17 @@ impl Worker for Cursor {
     fn finish(&mut self, run: &mut Run) -> Result<()> {
         run.check()?;
         let Some(request) = &self.request else { return Ok(()) };
-        let (mut rows, mut budget) = (Rows::new(self.dataset.columns.len()), SLOTS_PER_BATCH);
+        let Generator { dataset, columns } = self.generator;
+        let (mut rows, mut budget) = (Rows::new(dataset.columns.len()), SLOTS_PER_BATCH);
         while budget > 0
             && let Some(slots) = self.slots.pop()
         {
             let end = slots.end.min(slots.start + budget);
-            self.dataset.write_slots(request, slots.start..end, &mut rows);
+            dataset.write_slots(request, slots.start..end, &mut rows);
             budget -= end - slots.start;
             self.slots.extend((end < slots.end).then_some(end..slots.end));
         }
-        let arrays = self.dataset.columns.iter().zip(rows.columns()).map(|((_, ty), values)| match ty {
+        let arrays = columns.iter().zip(rows.columns()).map(|((_, ty), values)| match ty {
             SqlType::Numeric(_) => cast_array(&array(&SqlType::Double, values)?, &ty.arrow()).map_err(from_datafusion),
             _ => array(ty, values),
         });

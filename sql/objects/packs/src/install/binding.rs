@@ -14,6 +14,9 @@ use sightline_syntax::words::{fold, ident};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
+use super::arguments::Arguments;
+use crate::pack::list_added_columns;
+
 /// The bound relations, by the names of the pack's tables.
 pub(super) struct Bindings(BTreeMap<String, BoundRelation>);
 
@@ -21,12 +24,22 @@ struct BoundRelation {
     /// Qualified and quoted.
     name: String,
     columns: BTreeMap<String, SqlType>,
+    /// The optional columns that it lacks.
+    absent: Vec<&'static str>,
 }
 
 impl Bindings {
-    pub(super) fn resolve(ctx: &QueryContext, tables: &BTreeMap<String, String>) -> Result<Bindings> {
-        let resolved = tables.iter().map(|(table, name)| Ok((table.clone(), BoundRelation::resolve(ctx, name)?)));
+    pub(super) fn resolve(ctx: &QueryContext, arguments: &Arguments) -> Result<Bindings> {
+        let resolved = arguments.tables.iter().map(|(table, name)| {
+            let optional = list_added_columns(&format!("{}.{table}", arguments.pack.name));
+            Ok((table.clone(), BoundRelation::resolve(ctx, name, optional)?))
+        });
         resolved.collect::<Result<_>>().map(Bindings)
+    }
+
+    /// The optional columns that the bound relations lack.
+    pub(super) fn list_absent_columns(&self) -> Vec<&'static str> {
+        self.0.values().flat_map(|relation| relation.absent.iter().copied()).collect()
     }
 
     /// Returns the CREATE VIEW that replaces a statement, if it creates a bound table.
@@ -42,8 +55,9 @@ impl Bindings {
 }
 
 impl BoundRelation {
-    fn resolve(ctx: &QueryContext, text: &str) -> Result<BoundRelation> {
-        let (schema, name, columns) = match find_relation(ctx, &ctx.search_path(), &split_name(text)?)? {
+    fn resolve(ctx: &QueryContext, text: &str, optional: &[&'static str]) -> Result<BoundRelation> {
+        let relation = find_relation(ctx, &ctx.search_path(), &split_name(text)?)?;
+        let (schema, name, columns): (_, _, BTreeMap<String, SqlType>) = match relation {
             Relation::Table(table) => {
                 let columns = table.columns.iter().map(|column| (column.name.clone(), column.ty.clone()));
                 (table.schema, table.name.clone(), columns.collect())
@@ -57,12 +71,15 @@ impl BoundRelation {
             }
         };
         let schema = schema_name(ctx, schema.0).unwrap_or_default().to_string();
-        Ok(BoundRelation { name: written(&[schema, name]), columns })
+        let absent = optional.iter().copied().filter(|column| !columns.contains_key(*column)).collect();
+        Ok(BoundRelation { name: written(&[schema, name]), columns, absent })
     }
 
     /// `declared` has the names and types of the pack's columns.
     fn write_select_list(&self, declared: &[(String, String)]) -> Result<String> {
-        let missing = declared.iter().filter(|(name, _)| !self.columns.contains_key(name));
+        let missing = declared
+            .iter()
+            .filter(|(name, _)| !self.columns.contains_key(name) && !self.absent.contains(&name.as_str()));
         let missing = Vec::from_iter(missing.map(|(name, ty)| format!("{name} ({ty})")));
         if !missing.is_empty() {
             let message = format!("relation {} lacks columns of the pack: {}", self.name, missing.join(", "));
@@ -75,7 +92,8 @@ impl BoundRelation {
 
     fn write_column(&self, name: &str, declared: &str) -> Result<String> {
         use SqlType::{BigInt, Boolean, Date, Double, Integer, Numeric, Real, SmallInt, Timestamp, TimestampTz};
-        let (column, actual) = (ident(name), &self.columns[name]);
+        let column = ident(name);
+        let Some(actual) = self.columns.get(name) else { return Ok(format!("NULL::{declared} AS {column}")) };
         let base = if let SqlType::Domain(domain) = actual { domain.base.plain() } else { actual.plain() };
         let (fits, target) = match declared {
             // Keys keep their type, which may be text or uuid.

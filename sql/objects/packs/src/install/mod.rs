@@ -57,8 +57,8 @@ async fn install_pack(session: &mut Session, arguments: &Arguments) -> Result<()
     session.transaction().keep_catalog();
     // The caller's search path applies to the names in the arguments.
     let ctx = session.context()?;
-    let bindings = Bindings::resolve(&ctx, &arguments.tables)?;
-    let statements = parser::parse(&script::render_script(&ctx, arguments)?)?;
+    let bindings = Bindings::resolve(&ctx, arguments)?;
+    let statements = parser::parse(&script::render_script(&ctx, arguments, &bindings)?)?;
     let (name, schema) = (arguments.pack.name, arguments.schema());
     let create = parser::parse(&format!("CREATE SCHEMA {}", ident(schema)))?;
     run_statement(session, &create[0]).await.map_err(|error| match error.code() {

@@ -16,6 +16,7 @@ use sightline_types::error::{Error, Result};
 use sightline_types::object_kind::ObjectKind;
 
 use super::arguments::{Arguments, Sample};
+use super::binding::Bindings;
 use crate::generate::SECOND;
 use crate::locale::Locale;
 
@@ -24,7 +25,7 @@ const GENERATOR: &str = include_str!("../scripts/generator.sql");
 /// About how many rows one run writes while the generator catches up.
 const BATCH_ROWS: f64 = 50_000.0;
 
-pub(super) fn render_script(ctx: &QueryContext, arguments: &Arguments) -> Result<String> {
+pub(super) fn render_script(ctx: &QueryContext, arguments: &Arguments, bindings: &Bindings) -> Result<String> {
     let (pack, locale) = (arguments.pack, arguments.locale.unwrap_or_default());
     let tables = pack.data.as_ref().map_or("", |data| data.script);
     let generator = if arguments.sample.is_some() { GENERATOR } else { "" };
@@ -38,6 +39,7 @@ pub(super) fn render_script(ctx: &QueryContext, arguments: &Arguments) -> Result
         "channel": channel.as_deref().map_or_else(|| "NULL".to_string(), literal),
         "notify": channel.map(|name| format!("NOTIFY {name}")).unwrap_or_default(),
         "bound": Vec::from_iter(arguments.tables.keys()),
+        "absent": bindings.list_absent_columns(),
         "has_sample": sample.is_some(),
         "is_running": sample.is_some_and(|sample| sample.is_running),
         "history": sample.map(|sample| write_interval(sample.history_us / SECOND)),

@@ -3,6 +3,8 @@
 {% set month_ago = "now() - interval '30 days'" %}
 {% set week_ago = "now() - interval '7 days'" %}
 {% set two_weeks_ago = "now() - interval '14 days'" %}
+{% set donut = "mark => 'donut'" %}
+{% set bars = "mark => 'bar', horizontal => true, top => 8, x_label => '', y_label => ''" %}
 
 CREATE VIEW current_customers AS SELECT * FROM customers WHERE churned_at IS NULL;
 COMMENT ON VIEW current_customers IS '[[The customers who have not left.|尚未流失的客户。]]';
@@ -59,17 +61,21 @@ CREATE CHART new_and_churned {{ region }} AS SELECT * FROM chart(
    FROM changes WHERE at >= current_date - 30 AND {{ in_region }} GROUP BY 1),
   mark => 'bar', position => 'stack', x_label => '', y_label => '', title => '[[New and churned per day|每日新增与流失]]');
 
-CREATE CHART by_source {{ region }} AS SELECT * FROM chart(
-  (SELECT source AS "[[Source|来源]]", count(*) AS "[[Customers|客户数]]" FROM current_customers WHERE {{ in_region }} GROUP BY 1),
-  mark => 'donut', title => '[[By source|来源构成]]');
-
-CREATE CHART by_industry {{ region }} AS SELECT * FROM chart(
-  (SELECT industry AS "[[Industry|行业]]", count(*) AS "[[Customers|客户数]]" FROM current_customers WHERE {{ in_region }} GROUP BY 1),
-  mark => 'bar', horizontal => true, top => 8, x_label => '', y_label => '', title => '[[By industry|行业分布]]');
+{% for column, label, look, title in [
+  ("source", "[[Source|来源]]", donut, "[[By source|来源构成]]"),
+  ("industry", "[[Industry|行业]]", bars, "[[By industry|行业分布]]"),
+  ("type", "[[Type|类型]]", donut, "[[By type|类型构成]]"),
+  ("channel", "[[Channel|渠道]]", bars, "[[By channel|渠道分布]]"),
+  ("size", "[[Size|规模]]", bars, "[[By size|规模分布]]"),
+] %}
+CREATE CHART by_{{ column }} {{ region }} AS SELECT * FROM chart(
+  (SELECT {{ column }} AS "{{ label }}", count(*) AS "[[Customers|客户数]]" FROM current_customers WHERE {{ in_region }} GROUP BY 1),
+  {{ look }}, title => '{{ title }}');
+{% endfor %}
 
 CREATE CHART by_region AS SELECT * FROM chart(
   (SELECT region AS "[[Region|地区]]", count(*) AS "[[Customers|客户数]]" FROM current_customers GROUP BY 1),
-  mark => 'bar', horizontal => true, top => 8, x_label => '', y_label => '', title => '[[By region|地区分布]]');
+  {{ bars }}, title => '[[By region|地区分布]]');
 
 CREATE CHART plan_churn {{ region }} AS SELECT * FROM chart(
   (SELECT plan AS "[[Plan|套餐]]", avg((churned_at IS NOT NULL)::int) AS "[[Churn|流失率]]" FROM customers
@@ -82,10 +88,12 @@ CREATE CHART lapsed_list {{ region }} AS SELECT * FROM chart(
    FROM current_customers WHERE inactive_since IS NOT NULL AND {{ in_region }} ORDER BY seats DESC NULLS LAST, id LIMIT 7),
   mark => 'table', title => '[[Largest inactive customers|规模最大的不活跃客户]]');
 
-CREATE CHART customer_list (p_region text DEFAULT NULL, p_source text DEFAULT NULL, p_industry text DEFAULT NULL) AS SELECT * FROM chart(
+CREATE CHART customer_list (p_region text DEFAULT NULL, p_source text DEFAULT NULL, p_industry text DEFAULT NULL,
+                            p_type text DEFAULT NULL, p_channel text DEFAULT NULL, p_size text DEFAULT NULL) AS SELECT * FROM chart(
   (SELECT name AS "[[Customer|客户]]", source AS "[[Source|来源]]", industry AS "[[Industry|行业]]", region AS "[[Region|地区]]", plan AS "[[Plan|套餐]]",
           created_at::date AS "[[Since|签约日期]]", seats AS "[[Seats|席位数]]"
    FROM current_customers WHERE {{ in_region }} AND (p_source IS NULL OR source = p_source) AND (p_industry IS NULL OR industry = p_industry)
+     AND (p_type IS NULL OR type = p_type) AND (p_channel IS NULL OR channel = p_channel) AND (p_size IS NULL OR size = p_size)
    ORDER BY created_at DESC LIMIT 14),
   mark => 'table', title => '[[Newest customers|最新客户]]');
 
@@ -95,6 +103,9 @@ ROW (customer_count, new_count, churned_count, lapsed_count) HEIGHT 130,
 ROW (growth, new_and_churned) HEIGHT 260,
 ROW (by_source ON CLICK OPEN CHART customer_list (p_source => x), by_industry ON CLICK OPEN CHART customer_list (p_industry => x),
      by_region ON CLICK OPEN CHART customer_list (p_region => x)) HEIGHT 260,
+{% for column in ["type", "channel", "size"] if column not in absent -%}
+{{ "ROW (" if loop.first else "     " }}by_{{ column }} ON CLICK OPEN CHART customer_list (p_{{ column }} => x){{ ") HEIGHT 260" if loop.last else "" }},
+{% endfor -%}
 ROW (plan_churn WIDTH 4, lapsed_list) HEIGHT 290;
 
 CREATE ALERT churn_high EVERY '1 hour' KEYED BY (plan) {{ notify }}

@@ -47,9 +47,15 @@ CREATE CHART orders_per_day {{ region }} AS SELECT * FROM chart(
   (SELECT created_at::date AS "[[Day|日期]]", count(*) AS "[[Orders|订单数]]" FROM orders WHERE created_at >= current_date - 30 AND {{ in_region }} GROUP BY 1),
   mark => 'bar', x_label => '', y_label => '', title => '[[Orders per day|每日订单数]]');
 
-CREATE CHART by_type {{ region }} AS SELECT * FROM chart(
-  (SELECT type AS "[[Type|类型]]", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ this_week }} AND {{ in_region }} GROUP BY 1),
-  mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue by type, 7 days|近 7 天各类型营收]]');
+{% for column, label, title in [
+  ("type", "[[Type|类型]]", "[[Revenue by type, 7 days|近 7 天各类型营收]]"),
+  ("service_type", "[[Service type|服务类型]]", "[[Revenue by service type, 7 days|近 7 天各服务类型营收]]"),
+  ("category", "[[Category|品类]]", "[[Revenue by category, 7 days|近 7 天各品类营收]]"),
+] %}
+CREATE CHART by_{{ column }} {{ region }} AS SELECT * FROM chart(
+  (SELECT {{ column }} AS "{{ label }}", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ this_week }} AND {{ in_region }} GROUP BY 1),
+  mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '{{ title }}');
+{% endfor %}
 
 CREATE CHART by_status {{ region }} AS SELECT * FROM chart(
   (SELECT status_name AS "[[Status|状态]]", count(*) AS "[[Orders|订单数]]" FROM order_details WHERE {{ this_week }} AND {{ in_region }} GROUP BY 1),
@@ -59,11 +65,13 @@ CREATE CHART by_region AS SELECT * FROM chart(
   (SELECT region AS "[[Region|地区]]", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ this_week }} GROUP BY 1),
   mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue by region, 7 days|近 7 天各地区营收]]');
 
-CREATE CHART order_list (p_region text DEFAULT NULL, p_type text DEFAULT NULL, p_status text DEFAULT NULL, p_day date DEFAULT NULL) AS SELECT * FROM chart(
+CREATE CHART order_list (p_region text DEFAULT NULL, p_type text DEFAULT NULL, p_status text DEFAULT NULL, p_day date DEFAULT NULL,
+                         p_service_type text DEFAULT NULL, p_category text DEFAULT NULL) AS SELECT * FROM chart(
   (SELECT id::text AS "[[Order|订单号]]", to_char(created_at, 'YYYY-MM-DD HH24:MI') AS "[[Ordered|下单时间]]", customer AS "[[Customer|客户]]",
           type AS "[[Type|类型]]", status_name AS "[[Status|状态]]", amount AS "[[Amount|金额]]"
    FROM order_details
    WHERE {{ in_region }} AND (p_type IS NULL OR type = p_type) AND (p_status IS NULL OR status_name = p_status) AND (p_day IS NULL OR created_at::date = p_day)
+     AND (p_service_type IS NULL OR service_type = p_service_type) AND (p_category IS NULL OR category = p_category)
    ORDER BY created_at DESC LIMIT 14),
   mark => 'table', title => '[[Latest orders|最新订单]]');
 
@@ -72,7 +80,10 @@ CREATE DASHBOARD overview (p_region text DEFAULT NULL OPTIONS (SELECT DISTINCT r
 ROW (order_count, weekly_revenue, average_order, awaiting_shipment) HEIGHT 130,
 ROW (revenue_forecast WIDTH 7, orders_per_day ON CLICK OPEN CHART order_list (p_day => x)) HEIGHT 300,
 ROW (by_type ON CLICK OPEN CHART order_list (p_type => x), by_status ON CLICK OPEN CHART order_list (p_status => x),
-     by_region ON CLICK SET p_region = x) HEIGHT 260;
+     by_region ON CLICK SET p_region = x) HEIGHT 260
+{%- for column in ["service_type", "category"] if column not in absent %},
+{{ "ROW (" if loop.first else "     " }}by_{{ column }} ON CLICK OPEN CHART order_list (p_{{ column }} => x){{ ") HEIGHT 260" if loop.last else "" }}
+{%- endfor %};
 
 CREATE ALERT orders_down EVERY '5 minutes' SEVERITY CRITICAL {{ notify }}
   COMMENT '[[The last three hours had less than half the orders of the same hours last week.|最近三小时的订单数不足上周同时段的一半。]]'
