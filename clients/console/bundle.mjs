@@ -28,6 +28,17 @@ function collectLicenses(inputs) {
   return ["The console contains these npm packages.\n", ...sections].join(`\n${"-".repeat(80)}\n\n`);
 }
 
+/**
+ * lang-sql builds its dialects from expressions that esbuild cannot prove pure, so it would keep the keywords of all eight.
+ * @type {import("esbuild").Plugin}
+ */
+const dropUnusedDialects = {
+  name: "drop-unused-dialects",
+  setup: ({ onLoad }) => onLoad({ filter: /lang-sql.dist.index\.js$/ }, ({ path }) => (
+    { contents: readFileSync(path, "utf8").replace(/SQLDialect\.define\(\{\n[^]*?\n\}\)/g, "(() => $&)()") }
+  )),
+};
+
 const { metafile, outputFiles } = await build({
   entryPoints: [ENTRY],
   outdir: "assets",
@@ -41,6 +52,7 @@ const { metafile, outputFiles } = await build({
   charset: "utf8",
   minify: true,
   legalComments: "none",
+  plugins: [dropUnusedDialects],
   metafile: true,
   write: false,
   logLevel: "warning",

@@ -59,6 +59,16 @@ def wait_until_loaded(page):
     expect(page.locator('[aria-busy="true"]')).to_have_count(0)
 
 
+def click(page, name, role="button"):
+    page.get_by_role(role, name=name, exact=True).click()
+
+
+def choose_file(page, name, text, encoding="utf-8"):
+    with page.expect_file_chooser() as chooser:
+        click(page, re.compile("^(Choose a file|选择文件)$"))
+    chooser.value.set_files({"name": name, "mimeType": "text/csv", "buffer": text.encode(encoding)})
+
+
 class ConsoleTest(ServerTest):
     """One server and one browser for the class. Each `open` has its own cookies and storage."""
 

@@ -4,7 +4,7 @@ import json
 import re
 from pathlib import Path
 
-from console import ConsoleTest, soak_only
+from console import ConsoleTest, choose_file, click, soak_only
 from harness import wait_for
 from playwright.sync_api import expect
 
@@ -25,16 +25,6 @@ def write(page, sql):
 def run(page, sql):
     write(page, sql)
     page.keyboard.press("Control+Shift+Enter")
-
-
-def click(page, name, role="button"):
-    page.get_by_role(role, name=name, exact=True).click()
-
-
-def choose_file(page, name, text, encoding="utf-8"):
-    with page.expect_file_chooser() as chooser:
-        click(page, re.compile("^(Choose a file|选择文件)$"))
-    chooser.value.set_files({"name": name, "mimeType": "text/csv", "buffer": text.encode(encoding)})
 
 
 class DataTest(ConsoleTest):
@@ -211,14 +201,16 @@ class DataTest(ConsoleTest):
         self.assertEqual(self.db.run('SELECT count(*) FROM "My view" JOIN "My segment" USING (region)'), "2")
         self.assertIn("KEYED BY (region)", self.db.run('SHOW CREATE ALERT "My alert"'))
 
-    def test_from_a_file_to_a_saved_chart_in_eight_clicks(self):
+    def test_from_a_file_to_a_chart_saved_in_the_editor(self):
         page = self.open()
         click(page, "Upload a file", "link")
         choose_file(page, "Visits 2025.csv", "page,visitors\nhome,120\n关于我们,17\n")
         expect(page.get_by_label("Type of visitors")).to_have_value("bigint")
         click(page, "Load")
-        click(page, "Make a chart", "link")
+        click(page, "Open the table", "link")
+        click(page, "Query", "link")
         click(page, "Run")
+        click(page, "Chart", "tab")
         expect(page.get_by_role("img", name=re.compile("home"))).to_be_visible()
         page.get_by_label("Chart type").select_option("pie")
         expect(page.get_by_role("img", name=re.compile("^Pie"))).to_be_visible()

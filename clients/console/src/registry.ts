@@ -29,6 +29,7 @@ export const PAGES: Page[] = [
   { id: "sql", isVisible: canQuery },
   { id: "tables", kinds: ["table", "view", "materialized view"], isVisible: canQuery },
   { id: "sources", kinds: ["pipeline", "subscription"] },
+  { id: "explore", kinds: ["metrics"], isVisible: canQuery },
   { id: "dashboards", kinds: ["dashboard", "chart"] },
   { id: "models", kinds: ["model"] },
   { id: "campaigns", kinds: ["campaign"] },
@@ -43,7 +44,7 @@ export const PAGES: Page[] = [
 export const SECTIONS: [keyof typeof en.sections | null, PageId[]][] = [
   [null, ["home"]],
   ["data", ["sql", "tables", "sources"]],
-  ["analyse", ["dashboards", "reports", "models"]],
+  ["analyse", ["explore", "dashboards", "reports", "models"]],
   ["engage", ["segments", "campaigns"]],
   ["operate", ["alerts", "schedules", "admin"]],
 ];

@@ -2,7 +2,7 @@
 
 import { Store } from "../store.ts";
 import { type ErrorFields, type ServerNotice, SqlError, createConnectionError } from "./error.ts";
-import { buildApiPath, request } from "./http.ts";
+import { buildApiPath, request, saveFile } from "./http.ts";
 import { parseExactly } from "./json.ts";
 
 export interface Column {
@@ -50,4 +50,12 @@ export async function execute<R = Row>(sql: string, params: unknown[] = [], sign
   writeNotices.set(result.notices);
   reloadQueries();
   return result;
+}
+
+/** Saves all rows of the last statement as a file. The format is also its extension. */
+export async function downloadResult(statements: string[], format: string, name: string): Promise<void> {
+  const response = await request(`${buildApiPath("query")}?format=${format}`, { json: { statements: statements.map((sql) => ({ sql })) } });
+  const content = await response.blob().catch(() => Promise.reject(createConnectionError()));
+  // Without a byte order mark, Excel misreads Chinese.
+  saveFile(format === "csv" ? new Blob(["\ufeff", content]) : content, `${name}.${format}`);
 }

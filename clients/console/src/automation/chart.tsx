@@ -5,6 +5,9 @@ import { closeExpression } from "./definition.ts";
 import { words } from "./messages.ts";
 import { TextAreaField, TextField } from "../ui/index.ts";
 
+/** Starts the comment in which a chart of Explore carries its question. */
+export const QUESTION_COMMENT = "/* Explore ";
+
 export interface ChartDraft {
   /** The list as SQL, without its parentheses. */
   parameters: string;

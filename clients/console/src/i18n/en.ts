@@ -2,13 +2,14 @@ export const en = {
   pages: {
     home: "Home", sql: "SQL editor", tables: "Tables", dashboards: "Dashboards", reports: "Reports", segments: "Segments",
     campaigns: "Campaigns", models: "Models", alerts: "Alerts", schedules: "Schedules", admin: "Admin", sources: "Sources",
+    explore: "Explore",
   },
   sections: { data: "Data", analyse: "Analyse", engage: "Engage", operate: "Operate" },
   kinds: {
     table: "Table", view: "View", "materialized view": "Materialized view", chart: "Chart", dashboard: "Dashboard",
     report: "Report", segment: "Segment", entity: "Entity", campaign: "Campaign", model: "Model", alert: "Alert",
     probe: "Probe", channel: "Channel", template: "Template", secret: "Secret", schedule: "Schedule", endpoint: "Endpoint",
-    page: "Page", pipeline: "Pipeline", subscription: "Subscription", expectation: "Expectation",
+    page: "Page", pipeline: "Pipeline", subscription: "Subscription", expectation: "Expectation", metrics: "Metrics",
   },
 
   restored: "Your unsaved changes were restored.", discard: "Discard them",

@@ -4,13 +4,14 @@ export const zh: typeof en = {
   pages: {
     home: "首页", sql: "SQL 编辑器", tables: "数据表", dashboards: "仪表板", reports: "报表", segments: "分群",
     campaigns: "营销活动", models: "模型", alerts: "告警", schedules: "定时任务", admin: "管理", sources: "数据源",
+    explore: "探索",
   },
   sections: { data: "数据", analyse: "分析", engage: "运营", operate: "运维" },
   kinds: {
     table: "表", view: "视图", "materialized view": "物化视图", chart: "图表", dashboard: "仪表板",
     report: "报表", segment: "分群", entity: "实体", campaign: "营销活动", model: "模型", alert: "告警",
     probe: "探测", channel: "通知渠道", template: "模板", secret: "密钥", schedule: "定时任务", endpoint: "接口",
-    page: "页面", pipeline: "管道", subscription: "订阅", expectation: "质量规则",
+    page: "页面", pipeline: "管道", subscription: "订阅", expectation: "质量规则", metrics: "指标集",
   },
 
   restored: "已恢复你未保存的修改。", discard: "放弃修改",

@@ -7,7 +7,7 @@ import { getTimeZone } from "../preferences.ts";
 
 export interface CatalogObject extends QualifiedName {
   id: number;
-  /** As in `sys.objects`, or `table` or `view`. */
+  /** As in `sys.objects`, or `table`, `view` or `metrics`. */
   kind: string;
   owner: string;
   comment: string | null;
@@ -22,18 +22,22 @@ export interface CatalogObject extends QualifiedName {
 
 export type ListedObject = Pick<CatalogObject, "kind" | "schema" | "name" | "comment">;
 
+/** The kind of the row `c` of `pg_class`, which calls metrics a view. */
+export const RELATION_KIND = `CASE WHEN c.oid IN (SELECT oid FROM sys.metric_views) THEN 'metrics'
+  WHEN c.relkind = 'v' THEN 'view' WHEN c.relkind = 'm' THEN 'materialized view' ELSE 'table' END`;
+
 /** Everything that the role can use, as `ListedObject`. */
 export const ALL_OBJECTS = `
 SELECT kind, schema_name::text AS schema, name::text AS name, comment FROM sys.objects
 UNION ALL
-SELECT CASE c.relkind WHEN 'v' THEN 'view' ELSE 'table' END, n.nspname::text, c.relname::text, obj_description(c.oid, 'pg_class')
+SELECT ${RELATION_KIND}, n.nspname::text, c.relname::text, obj_description(c.oid, 'pg_class')
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 WHERE ${USER_SCHEMAS} AND c.relkind IN ('r', 'p', 'v') AND has_any_column_privilege(c.oid, 'SELECT')
   AND c.oid NOT IN (SELECT object_id FROM sys.objects)
 ORDER BY 2, 3`;
 
 const RELATIONS = `
-SELECT c.oid::int8 AS id, CASE c.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' ELSE 'table' END AS kind,
+SELECT c.oid::int8 AS id, ${RELATION_KIND} AS kind,
        n.nspname AS schema, c.relname AS name, pg_get_userbyid(c.relowner) AS owner, obj_description(c.oid, 'pg_class') AS comment,
        c.relacl::text[] AS privileges, pg_has_role(c.relowner, 'USAGE') AS "isOwner"
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -48,7 +52,7 @@ export function isRelation(kind: string): boolean {
   return kind === "table" || kind === "view" || kind === "materialized view";
 }
 
-/** For a table, view or materialized view it finds any of the three. */
+/** For a table, view or materialized view it finds any of the three, or metrics. */
 export async function findObject(kind: string, { schema, name }: QualifiedName, signal: AbortSignal): Promise<CatalogObject | null> {
   const [sql, params] = isRelation(kind) ? [RELATIONS, [schema, name]] : [OBJECTS, [schema, name, kind]];
   const [found] = (await query<CatalogObject>(sql, params, signal)).rows;

@@ -8,6 +8,7 @@ export const LOADERS: Record<PageId, () => Promise<{ default: ComponentType<Page
   alerts: () => import("../pages/alerts/index.tsx"),
   campaigns: () => import("../pages/campaigns/index.tsx"),
   dashboards: () => import("../pages/dashboards/index.tsx"),
+  explore: () => import("../pages/explore/index.tsx"),
   home: () => import("../pages/home/index.tsx"),
   models: () => import("../pages/models/index.tsx"),
   reports: () => import("../pages/reports/index.tsx"),

@@ -6,6 +6,7 @@ const PATHS = {
   sql: "M3 5h18v14H3zM7 10l3 2.5L7 15M13 15h4",
   tables: "M3 5h18v14H3zM3 10h18M3 14.5h18M9 10v9",
   sources: "M9 3v5M15 3v5M6 8h12v4a6 6 0 01-12 0zM12 18v3",
+  explore: "M12 21a9 9 0 100-18 9 9 0 000 18zM15.5 8.5l-2 5-5 2 2-5z",
   dashboards: "M4 4h7v9H4zM14 4h6v5h-6zM14 12h6v8h-6zM4 16h7v4H4z",
   reports: "M6 3h8l5 5v13H6zM14 3v5h5M9.5 13h6M9.5 17h6",
   segments: "M9 11a3.5 3.5 0 100-7 3.5 3.5 0 000 7zM3 20a6 6 0 0112 0M16 4.5a3.5 3.5 0 010 6M18 15a6 6 0 013 5",

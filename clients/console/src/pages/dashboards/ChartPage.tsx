@@ -4,13 +4,14 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { fetchHtml } from "../../../../../server/api/src/dashboard/board.js";
 import { Panel } from "../../../../../server/api/src/dashboard/panel.js";
-import { useAction } from "../../api/hooks.ts";
+import { useAction, useQuery } from "../../api/hooks.ts";
 import { buildServerPath, download } from "../../api/http.ts";
 import { type QualifiedName, displayName, formatName } from "../../api/quote.ts";
+import { QUESTION_COMMENT } from "../../automation/chart.tsx";
 import { common } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { preferences } from "../../preferences.ts";
-import { buildObjectHref } from "../../registry.ts";
+import { buildObjectHref, listVisiblePages } from "../../registry.ts";
 import { buildHref, useQueryParam, useRoute } from "../../router.ts";
 import { useStore } from "../../store.ts";
 import { Button, ErrorBox, Facts, type MenuItem, TextField, getChartOptions } from "../../ui/index.ts";
@@ -20,6 +21,7 @@ import { t } from "./messages.ts";
 
 const HEIGHT = 440;
 const TYPING_DELAY_MS = 300;
+const HAS_QUESTION = "SELECT 1 FROM sys.objects WHERE kind = 'chart' AND schema_name = $1 AND name = $2 AND strpos(definition, $3) > 0";
 
 function ParameterField({ parameter }: { parameter: Parameter }): JSX.Element {
   const [value, setValue] = useQueryParam(parameter.name);
@@ -50,7 +52,7 @@ function Picture({ name }: { name: QualifiedName }): JSX.Element {
     const timer = setTimeout(() => panel.current?.loadIfChanged(), TYPING_DELAY_MS);
     return () => clearTimeout(timer);
   }, [address]);
-  return <div class="dashboards-frame"><div ref={root} class="board" /></div>;
+  return <div ref={root} class="board" />;
 }
 
 function ChartOverview({ name }: { name: QualifiedName }): JSX.Element {
@@ -76,9 +78,16 @@ export function ChartPage({ name }: { name: QualifiedName }): JSX.Element {
     { label: t.downloadAs(extension.toUpperCase()), icon: "download", onSelect: () => void saving.run(() => save(extension)) }
   ));
   const isOwner = useCharts().data?.find((chart) => isSameName(chart, name))?.isOwner;
+  const hasQuestion = useQuery(HAS_QUESTION, [name.schema, name.name, QUESTION_COMMENT]).data?.rows.length === 1;
+  const canExplore = hasQuestion && listVisiblePages().some(({ id }) => id === "explore");
   return (
     <ObjectPage page="dashboards" kind="chart" name={name} menuItems={menuItems}
-      actions={isOwner && <Button icon="edit" href={buildHref(["dashboards", "chart", formatName(name), "edit"])}>{common.edit}</Button>}
+      actions={
+        <>
+          {isOwner && <Button icon="edit" href={buildHref(["dashboards", "chart", formatName(name), "edit"])}>{common.edit}</Button>}
+          {canExplore && <Button variant="primary" icon="explore" href={buildHref(["explore", "chart", formatName(name)])}>{common.pages.explore}</Button>}
+        </>
+      }
       overview={() => <><ErrorBox error={saving.error} /><ChartOverview name={name} /></>} />
   );
 }

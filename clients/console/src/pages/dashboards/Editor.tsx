@@ -3,14 +3,14 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { useLiveQuery } from "../../api/hooks.ts";
-import { type QualifiedName, displayName, formatName } from "../../api/quote.ts";
+import { type QualifiedName, displayName, formatName, parseName } from "../../api/quote.ts";
 import { common } from "../../i18n/index.ts";
 import { buildObjectHref, buildPageHref } from "../../registry.ts";
-import { navigate } from "../../router.ts";
+import { navigate, useQueryParam } from "../../router.ts";
 import { Card, EmptyState, Loaded, NameField, Notice, PageLayout, SelectField, StatementForm, TextField, showToast } from "../../ui/index.ts";
 import { useUnsaved } from "../../ui/unsaved.tsx";
-import { useCharts, useDashboards } from "./catalog.ts";
-import { type Draft, createDraft, writeStatement } from "./draft.ts";
+import { isSameName, useCharts, useDashboards } from "./catalog.ts";
+import { type Draft, createDraft, replacePanels, writeStatement } from "./draft.ts";
 import { FilterList } from "./FilterList.tsx";
 import { Layout } from "./Layout.tsx";
 import { t } from "./messages.ts";
@@ -32,6 +32,15 @@ function Settings({ draft, isNew, onChange }: { draft: Draft; isNew: boolean; on
 function Editor({ saved }: { saved: Draft | null }): JSX.Element {
   const { draft, update: change, forget, notice } = useUnsaved(`dashboard ${saved ? formatName(saved) : ""}`, saved, createDraft);
   const charts = useCharts().data;
+  // Explore names a chart to append.
+  const [added, setAdded] = useQueryParam("add");
+  useEffect(() => {
+    if (!added) return;
+    const chart = parseName(added);
+    const isShown = draft.rows.some(({ panels }) => panels.some((panel) => isSameName(panel.chart, chart)));
+    if (!isShown) change({ rows: replacePanels(draft.rows, draft.rows.length, [{ chart, width: null, onClick: "" }]) });
+    setAdded("");
+  }, [added]);
   const hasUnread = draft.rows.length > 0 && draft.parameters.some(({ name }) => !isRead(name, draft, charts ?? []));
   const leave = (target: QualifiedName | null): void => {
     forget();

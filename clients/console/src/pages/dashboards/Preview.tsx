@@ -30,7 +30,7 @@ export function Preview({ draft, saved, charts }: { draft: Draft; saved: Draft |
   };
   const isReady = charts && (described.data || !described.isLoading);
   return (
-    <section class="dashboards-preview dashboards-frame" aria-label={t.preview}>
+    <section class="dashboards-preview" aria-label={t.preview}>
       <h2 class="muted">{t.preview}</h2>
       {draft.rows.length === 0 && <EmptyState icon="dashboards" title={t.emptyPreview} />}
       {!isReady && draft.rows.length > 0 && <Spinner />}

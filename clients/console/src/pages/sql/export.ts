@@ -1,10 +1,9 @@
 // Takes the rows of a result out of the page.
 
-import { SqlError, createConnectionError } from "../../api/error.ts";
-import { buildApiPath, request, saveFile } from "../../api/http.ts";
+import { SqlError } from "../../api/error.ts";
 import { getCaller } from "../../api/login.ts";
 import { quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
-import type { Column } from "../../api/sql.ts";
+import { type Column, downloadResult } from "../../api/sql.ts";
 import { formatValue } from "./Grid.tsx";
 import { t } from "./messages.ts";
 import { canRepeat } from "./repeat.ts";
@@ -23,11 +22,8 @@ export async function downloadRows(session: EditorSession, sql: string, format: 
     `SET search_path = ${schemas.map(quoteIdentifier).join(", ") || "''"}`,
     `SET TIME ZONE ${quoteLiteral(zone)}`,
     sql,
-  ].map((text) => ({ sql: text }));
-  const response = await request(`${buildApiPath("query")}?format=${format}`, { json: { statements } });
-  const content = await response.blob().catch(() => Promise.reject(createConnectionError()));
-  // Without a byte order mark, Excel misreads Chinese.
-  saveFile(format === "csv" ? new Blob(["\ufeff", content]) : content, `query.${format}`);
+  ];
+  await downloadResult(statements, format, "query");
 }
 
 function quoteCell(text: string): string {

@@ -74,7 +74,7 @@ export function Columns({ table }: { table: CatalogObject }): JSX.Element {
   const canEdit = table.isOwner && table.kind === "table";
   return (
     <>
-      {table.kind !== "view" && (
+      {table.kind !== "view" && table.kind !== "metrics" && (
         <div class="stats tables-stats">
           <Stat label={t.rowCount} value={formatNumber(size?.rows)} />
           <Stat label={t.columnCount} value={formatNumber(columns.data?.rows.length)} />

@@ -4,14 +4,14 @@ import { USER_SCHEMAS, getCaller } from "../../api/login.ts";
 import { displayName } from "../../api/quote.ts";
 import { formatBytes, formatNumber } from "../../i18n/format.ts";
 import { common, translateValue } from "../../i18n/index.ts";
-import type { ListedObject } from "../../object/catalog.ts";
+import { type ListedObject, RELATION_KIND } from "../../object/catalog.ts";
 import { buildObjectHref } from "../../registry.ts";
 import { buildHref, useQueryParam } from "../../router.ts";
 import { Button, Card, DataTable, EmptyState, Loaded, PageLayout, SearchField, SelectField } from "../../ui/index.ts";
 import { t } from "./messages.ts";
 
 const TABLES = `
-SELECT CASE c.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' ELSE 'table' END AS kind, n.nspname AS schema,
+SELECT ${RELATION_KIND} AS kind, n.nspname AS schema,
        c.relname AS name, obj_description(c.oid, 'pg_class') AS comment, pg_get_userbyid(c.relowner) AS owner, p.rows, p.bytes
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN (SELECT table_oid, sum(rows) AS rows, sum(bytes) AS bytes FROM sys.parts GROUP BY 1) p ON p.table_oid = c.oid
@@ -37,7 +37,7 @@ function FilteredTables({ tables }: { tables: ListedTable[] }): JSX.Element {
         {(schemas.length > 1 || schema) && <SelectField label={common.schema} isLabelHidden value={schema} onChange={setSchema} options={[["", t.allSchemas], ...schemas]} />}
       </div>
       <DataTable label={common.pages.tables} rows={shown} empty={<p class="table-empty">{common.noMatches}</p>} columns={[
-        { title: common.name, render: (table) => <><a href={buildObjectHref(table.kind, table)}>{displayName(table)}</a><p class="muted tables-note">{table.comment}</p></> },
+        { title: common.name, render: (table) => <><a href={buildObjectHref(table.kind === "metrics" ? "view" : table.kind, table)}>{displayName(table)}</a><p class="muted tables-note">{table.comment}</p></> },
         { title: common.type, isOptional: true, render: ({ kind }) => translateValue(common.kinds, kind) },
         { title: common.owner, isOptional: true, render: ({ owner }) => owner },
         { title: t.rowCount, isNumeric: true, render: ({ rows }) => formatNumber(rows) },

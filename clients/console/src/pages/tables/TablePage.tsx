@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useQuery } from "../../api/hooks.ts";
 import { type QualifiedName, formatName, quoteName } from "../../api/quote.ts";
 import { formatBytes, formatNumber, formatPercent } from "../../i18n/format.ts";
-import { translateValue } from "../../i18n/index.ts";
+import { common, translateValue } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { buildEditorHref } from "../../registry.ts";
 import { buildHref, useQueryParam } from "../../router.ts";
@@ -83,7 +83,8 @@ export function TablePage({ name, hasParts }: { name: QualifiedName; hasParts: b
     <ObjectPage page="tables" kind="table" name={name} overview={(table) => <Columns table={table} />} tabs={tabs} actions={
       <>
         {canInsert && <Button icon="upload" href={buildHref(["tables", "upload"], { table: formatName(name) })}>{t.addRows}</Button>}
-        <Button variant="primary" icon="sql" href={buildEditorHref(`SELECT * FROM ${quoteName(name)} LIMIT 100;`)}>{t.query}</Button>
+        <Button icon="sql" href={buildEditorHref(`SELECT * FROM ${quoteName(name)} LIMIT 100;`)}>{t.query}</Button>
+        <Button variant="primary" icon="explore" href={buildHref(["explore", formatName(name)])}>{common.pages.explore}</Button>
       </>
     } />
   );

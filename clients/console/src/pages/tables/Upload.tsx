@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { ErrorFields } from "../../api/error.ts";
 import { useAction, useLoad, useQuery } from "../../api/hooks.ts";
-import { type QualifiedName, displayName, parseName, quoteIdentifier, quoteName } from "../../api/quote.ts";
+import { type QualifiedName, displayName, formatName, parseName, quoteIdentifier, quoteName } from "../../api/quote.ts";
 import { type Column, reloadQueries } from "../../api/sql.ts";
 import { formatBytes, formatCell } from "../../i18n/format.ts";
 import { common } from "../../i18n/index.ts";
@@ -140,8 +140,8 @@ function LoadReport({ table, report, onAgain }: { table: QualifiedName; report: 
     <>
       <Card>
         <EmptyState icon="check" title={t.loaded(rowCount, displayName(table))}>
-          <Button variant="primary" icon="tables" href={buildObjectHref("table", table)}>{t.openTable}</Button>
-          <Button icon="chart" href={buildHref(["sql"], { sql: `SELECT * FROM ${quoteName(table)};`, view: "chart" })}>{t.makeChart}</Button>
+          <Button variant="primary" icon="explore" href={buildHref(["explore", formatName(table)])}>{common.pages.explore}</Button>
+          <Button icon="tables" href={buildObjectHref("table", table)}>{t.openTable}</Button>
           <Button onClick={onAgain}>{t.otherFile}</Button>
         </EmptyState>
       </Card>

@@ -19,7 +19,7 @@ export const en = {
   exists: (name: string) => `${name} exists already. The file's rows will be added to it, matched by column name.`,
   createsTable: "The table will be created as", skipInvalid: "Skip rows with invalid values, and list them", load: "Load",
   loaded: (count: number, name: string) => `Loaded ${count.toLocaleString("en")} ${count === 1 ? "row" : "rows"} into ${name}`,
-  openTable: "Open the table", makeChart: "Make a chart",
+  openTable: "Open the table",
   rejected: (count: number) => `${count.toLocaleString("en")} rejected ${count === 1 ? "row" : "rows"}`,
   firstRejected: (count: number) => `Only the first ${count} are listed.`, reason: "Reason", content: "Row",
 };

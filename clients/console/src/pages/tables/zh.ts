@@ -21,7 +21,7 @@ export const zh: typeof en = {
   exists: (name) => `${name} 已存在。文件中的行将按列名追加到该表。`,
   createsTable: "将按以下定义建表", skipInvalid: "跳过含无效值的行，并列出它们", load: "导入",
   loaded: (count, name) => `已将 ${count.toLocaleString("zh")} 行导入“${name}”`,
-  openTable: "打开表", makeChart: "制作图表",
+  openTable: "打开表",
   rejected: (count) => `${count.toLocaleString("zh")} 行被拒绝`,
   firstRejected: (count) => `仅列出前 ${count} 行。`, reason: "原因", content: "行内容",
 };

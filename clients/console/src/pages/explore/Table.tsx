@@ -1,0 +1,58 @@
+// The answer as a table.
+
+import type { JSX } from "preact";
+import type { Row } from "../../api/sql.ts";
+import { formatBytes, formatCell, formatDuration, formatNumber, formatPercent, formatTime } from "../../i18n/format.ts";
+import { changeHref, navigate, useRoute } from "../../router.ts";
+import { Button, parsePage } from "../../ui/index.ts";
+import { Answer, type ViewProps } from "./Answer.tsx";
+import { isNumber } from "./condition.ts";
+import { t } from "./messages.ts";
+import { PagedTable, writePage } from "./paging.tsx";
+import type { Key, Plan } from "./plan.ts";
+import { listOrder, writeAnswer } from "./queries.ts";
+
+export function describeKey({ grain, field }: Key, value: string | null): string {
+  if (value === null) return t.unknown;
+  if (grain === "hour") return field.type.includes("with time zone") ? formatTime(value) : value.replace("T", " ");
+  if (grain === "year" || grain === "month") return value.replace(grain === "year" ? /-01-01$/ : /-01$/, "");
+  return grain === "quarter" ? value.replace(/-(\d\d)-01$/, (_, month) => ` Q${Math.ceil(month / 3)}`) : value;
+}
+
+function formatMeasure(value: unknown, format?: string | null): string {
+  if (value === null) return formatNumber(null);
+  const text = formatCell(value);
+  if (!isNumber(text) || format === "plain") return text;
+  if (format === "percent") return formatPercent(text);
+  if (format === "bytes") return formatBytes(text);
+  if (format === "duration") return formatDuration(Number(text) * 1000);
+  if (format && /^(usd|cny|eur|gbp)$/.test(format)) return formatNumber(text, { style: "currency", currency: format, currencyDisplay: "narrowSymbol" });
+  return formatNumber(text, Math.abs(Number(text)) < 1 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 2 });
+}
+
+function readPoint({ keys }: Plan, row: Row): (string | null)[] {
+  return keys.map(({ name }) => (row[name] === null ? null : formatCell(row[name])));
+}
+
+export function Table({ onOpen, ...view }: ViewProps): JSX.Element {
+  const [{ query }, { plan }] = [useRoute(), view];
+  const sort = Number.parseInt(query.get("sort") ?? "");
+  const paging = { sort: Math.abs(sort) <= plan.keys.length + plan.values.length ? sort : 0, page: parsePage(query.get("page")) };
+  return (
+    <Answer {...view} sql={writePage(writeAnswer(plan), listOrder(plan), paging)} isEmpty={(rows) => rows.length === 0}>
+      {({ rows }, asked, isStale) => (
+        <PagedTable label={t.answer} rows={rows} order={listOrder(asked)} paging={paging}
+          onChange={({ sort, page }) => navigate(changeHref({ sort: sort ? String(sort) : null, page: String(page) }), { replace: true })}
+          columns={[
+            ...asked.keys.map((key, n) => ({ title: key.name, isSortable: true, render: (row: Row) => (
+              <span class={row[key.name] === null ? "null" : "cell"}>{describeKey(key, readPoint(asked, row)[n])}</span>
+            ) })),
+            ...asked.values.map(({ name, measure }) => (
+              { title: name, isSortable: true, isNumeric: true, render: (row: Row) => formatMeasure(row[name], plan.question.format || measure.format) }
+            )),
+            { title: "", render: (row) => <Button variant="quiet" isSmall icon="search" label={t.showRows} onClick={() => isStale || onOpen(readPoint(asked, row))} /> },
+          ]} />
+      )}
+    </Answer>
+  );
+}

@@ -1,0 +1,80 @@
+// Chooses the mark that fits a plan, and writes its call of chart().
+
+import { quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
+import { isNumber } from "./condition.ts";
+import { t } from "./messages.ts";
+import type { Plan } from "./plan.ts";
+import { indent, listOrder, writeAnswer, writeSorted } from "./queries.ts";
+
+export type Mark = keyof typeof t.marks;
+
+/** The marks that can show the answer, the best first. Those that show parts of a whole need a measure that adds up. */
+export function listMarks({ keys, values }: Plan): Mark[] {
+  if (keys.length === 0) return ["kpi", "table"];
+  const [hasTime, { isAdditive }] = [keys[0].grain !== undefined, values[0].measure];
+  const [isSplit, isSingle] = [keys.length > 1, keys.length === 1 && values.length === 1];
+  const offers: [Mark, boolean][] = [
+    ["line", hasTime && !(isSplit && isAdditive)], ["bar", true], ["line", hasTime || keys[0].field.kind === "number"],
+    ["area", hasTime && (isSingle || (isSplit && isAdditive))], ["donut", !hasTime && isSingle && isAdditive],
+    ["heatmap", isSplit], ["kpi", hasTime && isSingle], ["table", true],
+  ];
+  return [...new Set(offers.filter(([, fits]) => fits).map(([mark]) => mark))];
+}
+
+export function chooseMark(plan: Plan): Mark {
+  const marks = listMarks(plan);
+  return marks.find((mark) => mark === plan.question.mark) ?? marks[0];
+}
+
+export function takesGoal(mark: Mark): boolean {
+  return mark === "line" || mark === "bar" || mark === "area";
+}
+
+/** The channel of each key. */
+export function listChannels(plan: Plan): string[] {
+  return ["x", chooseMark(plan) === "heatmap" ? "y" : "color", "facet"].slice(0, plan.keys.length);
+}
+
+/** Whether the picture has room for only the first value: its colours stand for a group. */
+export function omitsValues(plan: Plan): boolean {
+  return plan.keys.length > 1 && plan.values.length > 1 && chooseMark(plan) !== "table";
+}
+
+export function proposeTitle(plan: Plan): string {
+  const values = omitsValues(plan) ? plan.values.slice(0, 1) : plan.values;
+  return t.describe([...new Set(values.map(({ measure }) => measure.label))], plan.keys.map(({ name }) => name), plan.top);
+}
+
+function writeMapping(channel: string, { name }: { name: string }): string {
+  return `${channel} => ${quoteIdentifier(name)}`;
+}
+
+function listMappings(plan: Plan, mark: Mark): string[] {
+  const { keys, values, compares } = plan;
+  if (mark === "table") return [];
+  if (keys.length === 0) return compares && values.length === 2 ? [writeMapping("y", values[0]), writeMapping("previous", values[1])] : [];
+  // chart() makes a series of each value that is left over, but a bar with only x counts rows.
+  if (keys.length === 1 && values.length > 1) return [mark === "bar" ? "position => 'dodge'" : writeMapping("x", keys[0])];
+  return [...listChannels(plan).map((channel, n) => writeMapping(channel, keys[n])), writeMapping(mark === "heatmap" ? "color" : "y", values[0])];
+}
+
+function listLayers(plan: Plan, mark: Mark): string[] {
+  const { keys, values, compares } = plan;
+  if (mark !== "line" || !compares || keys.length > 1 || values.length > 2) return [[`mark => '${mark}'`, ...listMappings(plan, mark)].join(", ")];
+  return values.map((value, n) => `draw => 'line', ${writeMapping("x", keys[0])}, ${writeMapping("y", value)}${n ? ", linetype => 'dashed'" : ""}`);
+}
+
+/** The arguments of chart(). `display` has the options that a saved chart leaves to its reader. */
+export function writeChartArguments(plan: Plan, display: Record<string, string | number> = {}): string {
+  const { question, values } = plan;
+  const mark = chooseMark(plan);
+  const formats = new Set((omitsValues(plan) ? values.slice(0, 1) : values).map(({ measure }) => measure.format));
+  const format = question.format || (formats.size === 1 && values[0].measure.format);
+  const options = { title: question.title || proposeTitle(plan), ...(format && { [mark === "heatmap" ? "color_format" : "y_format"]: format }), ...display };
+  const lines = [
+    Object.entries(options).map(([name, value]) => `${name} => ${quoteLiteral(value)}`).join(", "),
+    ...listLayers(plan, mark),
+    ...(takesGoal(mark) && isNumber(question.goal) ? [`place => 'rule', y => ${question.goal}, label => ${quoteLiteral(t.goal)}`] : []),
+  ];
+  return `(\n${indent(mark === "table" ? writeSorted(writeAnswer(plan), listOrder(plan)) : writeAnswer(plan))}\n), ${lines.join(",\n  ")}`;
+}

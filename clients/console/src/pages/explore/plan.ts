@@ -1,0 +1,118 @@
+// A question resolved against its source: the columns of its answer, and the conditions on its rows.
+
+import { describeOperator } from "../../comparison/controls.tsx";
+import { terms } from "../../comparison/messages.ts";
+import { type Comparison, isComplete } from "../../comparison/model.ts";
+import { translateValue } from "../../i18n/index.ts";
+import { writeCondition } from "./condition.ts";
+import { t } from "./messages.ts";
+import type { Question } from "./question.ts";
+import { type Field, type Measure, type Source, findField, listMeasures } from "./source.ts";
+import { type Grain, type Period, listGrains, writeBucket, writePeriod } from "./time.ts";
+
+/** A column of the answer that is grouped by. */
+export interface Key {
+  name: string;
+  sql: string;
+  field: Field;
+  grain?: Grain;
+}
+
+/** A column of the answer that is measured. */
+export interface Value {
+  name: string;
+  sql: string;
+  measure: Measure;
+}
+
+export interface Condition {
+  sql: string;
+  description: string;
+  /** The change of the question that removes it. */
+  removal: Partial<Question>;
+}
+
+export interface Plan {
+  source: Source;
+  question: Question;
+  time?: Field;
+  period?: Period;
+  compares: boolean;
+  /** The time comes first. */
+  keys: Key[];
+  /** With `compares`, each is followed by its previous value. */
+  values: Value[];
+  conditions: Condition[];
+  /** How many values of the first group are kept; 0 for all. */
+  top: number;
+}
+
+/** The question names something that its source does not have. */
+export class MissingError extends Error {}
+
+function demand<T>(found: T | undefined, id: string): T {
+  if (found === undefined) throw new MissingError(id);
+  return found;
+}
+
+/** The server cuts an identifier at 63 bytes. */
+export function shortenName(text: string, bytes = 63): string {
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
+}
+
+function createNamer(): (label: string) => string {
+  const taken = new Set<string>();
+  return (label) => {
+    let name = shortenName(label) || "?";
+    for (let n = 2; taken.has(name); n++) name = `${shortenName(label, 59)} ${n}`;
+    taken.add(name);
+    return name;
+  };
+}
+
+function describeComparison({ label, kind }: Field, { op, values }: Comparison): string {
+  return [label, describeOperator(kind, op), values.join(op === "between" ? ` ${terms.rangeTo} ` : ", ")].join(" ").trim();
+}
+
+function describeRange(time: Field, { range, from, to }: Question): string {
+  if (range !== "custom") return `${time.label}: ${translateValue(t.ranges, range)}`;
+  return describeComparison(time, { op: !from ? "<=" : to ? "between" : ">=", values: [from, to].filter(Boolean) });
+}
+
+function listFilterConditions(source: Source, { filters }: Question): Condition[] {
+  return filters.flatMap((filter, n) => {
+    const field = demand(findField(source, filter.field), filter.field);
+    if (!isComplete(filter)) return [];
+    const description = describeComparison(field, filter);
+    return [{ sql: demand(writeCondition(field, filter), filter.op), description, removal: { filters: filters.toSpliced(n, 1) } }];
+  });
+}
+
+export function createPlan(source: Source, question: Question): Plan {
+  const [createName, measures] = [createNamer(), listMeasures(source)];
+  const time = question.time ? demand(findField(source, question.time), question.time) : undefined;
+  const period = time && writePeriod(time, question);
+  const compares = question.compares && period?.previous !== undefined;
+  const keys: Key[] = [];
+  if (time && question.grain) {
+    const grain = demand(listGrains(time).find((other) => other === question.grain), question.grain);
+    keys.push({ name: createName(t.grains[grain]), sql: writeBucket(compares ? period.aligned! : time.sql, grain), field: time, grain });
+  }
+  for (const id of question.groups) {
+    const field = demand(findField(source, id), id);
+    keys.push({ name: createName(field.label), sql: field.sql, field });
+  }
+  const values = question.measures.flatMap((id): Value[] => {
+    const measure = demand(measures.find((other) => other.id === id), id.replace(/^\w+:/, ""));
+    const { label, sql } = measure;
+    if (!compares) return [{ name: createName(label), sql, measure }];
+    return [[label, period.current], [t.previousOf(label), period.previous]].map(([text, when]) => ({ name: createName(text!), sql: `${sql} FILTER (WHERE ${when})`, measure }));
+  });
+  const conditions = listFilterConditions(source, question);
+  if (period) {
+    const sql = compares ? `(${period.current}\n    OR ${period.previous})` : period.current;
+    conditions.unshift({ sql, description: describeRange(time, question), removal: { range: "", from: "", to: "" } });
+  }
+  const top = question.groups.length > 0 && /^\d{1,6}$/.test(question.top) ? Number(question.top) : 0;
+  return { source, question, time, period, compares, keys, values, conditions, top };
+}
