@@ -41,6 +41,18 @@ class PackTest(ServerTest):
         self.assertTrue(names)
         return [name for (name,) in names if self.db.rows(f'EXECUTE ALERT "{schema}".{name} DRY RUN')]
 
+    def list_panels(self):
+        return self.db.run("SELECT unnest(charts) FROM sys.dashboards WHERE name = 'overview'").split()
+
+    def bind(self, pack, added):
+        """Binds a table that has the required columns, and those of the select list `added`."""
+        rows = f"sys.generate('{pack}.{pack}', now() - interval '1 day', now(), 0.05)"
+        self.db.run(f"CREATE TABLE mine AS SELECT {', '.join(['*', *added])} FROM {rows}")
+        self.db.run(f"CALL sys.install_pack('{pack}', tables => '{json.dumps({pack: 'mine'})}')")
+        self.db.run(f"SET search_path = {pack}")
+        self.assertEqual(self.server.http(f"/dashboards/{self.tenant}/{pack}.overview.txt")[0], 200)
+        return self.db.run("SELECT count(*) FROM public.mine")
+
     def check_empty(self, pack, locale):
         self.db.run(f"CALL sys.install_pack('{pack}', locale => '{locale}')")
         self.assertEqual(self.db.notices, [])
@@ -64,7 +76,7 @@ class PackTest(ServerTest):
         self.assertTrue(any(self.call_endpoints(pack).values()))
         self.db.run(f"DROP SCHEMA {pack} CASCADE")
 
-    def check_generator(self, pack, table, dashboard):
+    def check_generator(self, pack, table, dashboard, metrics):
         self.db.run(
             f"SET TimeZone = 'Asia/Shanghai'; CREATE CHANNEL ops TYPE log; CREATE TEMPORARY TABLE {table} (n int)"
         )
@@ -101,7 +113,9 @@ class PackTest(ServerTest):
         for query in (
             "SELECT name, schema_name, locale, installed_at, generator, dashboard, description FROM sys.packs",
             "SELECT kind, schema_name, name, enabled, comment FROM sys.objects ORDER BY 1, 2, 3",
+            "SELECT metrics_name, name, label, format FROM sys.measures ORDER BY 1, 2",
             f"SELECT count(*), max(at) FROM {table}",
+            f"SELECT MEASURE(active_users) FROM {metrics}",
         ):
             self.assertEqual(copy.rows(query), self.db.rows(query))
 
@@ -125,7 +139,13 @@ class InstallationTest(PackTest):
         self.check_empty("server", "en")
 
     def test_generator_pauses_resumes_and_survives_a_dump(self):
-        self.check_generator("organisations", "logins", "overview")
+        self.check_generator("organisations", "logins", "overview", "login_metrics")
+
+    def test_bound_table_with_one_optional_column(self):
+        count = self.bind("customers", ["250 AS size"])
+        query = "SELECT type, channel, size, MEASURE(signups) FROM customer_metrics GROUP BY 1, 2, 3"
+        self.assertEqual(self.db.rows(query), [(None, None, "250", count)])
+        self.assertEqual({"by_type", "by_channel", "by_size"} & set(self.list_panels()), {"by_size"})
 
     def test_pack_reads_bound_tables_with_the_installers_privileges(self):
         self.db.run("""

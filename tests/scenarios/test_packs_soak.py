@@ -98,7 +98,7 @@ class VariantTest(test_packs.PackTest):
                 self.check_filled(pack, "zh")
 
     def test_shop_survives_a_dump(self):
-        self.check_generator("ecommerce", "events", "live")
+        self.check_generator("ecommerce", "events", "live", "activity_metrics")
 
     def test_tables_with_text_keys(self):
         for pack, tables in TABLES.items():

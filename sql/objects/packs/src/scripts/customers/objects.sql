@@ -19,6 +19,18 @@ SELECT coalesce(plan, '') AS plan, count(*) AS customers, avg((churned_at IS NOT
 FROM customers WHERE created_at <= now() AND (churned_at IS NULL OR churned_at > {{ month_ago }}) GROUP BY 1;
 COMMENT ON VIEW churn_by_plan IS '[[The share of the customers of the last 30 days who have left.|近 30 天的客户中已流失的比例。]]';
 
+CREATE METRICS customer_metrics ON customers TIME created_at LABEL '[[Customer since|签约时间]]'
+  DIMENSIONS (type LABEL '[[Type|类型]]', source LABEL '[[Source|来源]]', channel LABEL '[[Channel|渠道]]', region LABEL '[[Region|地区]]',
+              industry LABEL '[[Industry|行业]]', size LABEL '[[Size|规模]]', plan LABEL '[[Plan|套餐]]')
+  MEASURES (count(*) FILTER (WHERE churned_at IS NULL) AS customers FORMAT 'number' LABEL '[[Customers|客户数]]',
+            count(*) AS signups FORMAT 'number' LABEL '[[Sign-ups|签约客户数]]',
+            count(churned_at) AS churned FORMAT 'number' LABEL '[[Churned|流失客户数]]',
+            count(inactive_since) FILTER (WHERE churned_at IS NULL) AS inactive FORMAT 'number' LABEL '[[Inactive|不活跃客户数]]',
+            sum(seats) FILTER (WHERE churned_at IS NULL) AS seats FORMAT 'number' LABEL '[[Seats|席位数]]',
+            avg((churned_at IS NOT NULL)::int) FILTER (WHERE churned_at IS NULL OR churned_at > {{ month_ago }})
+              AS churn_rate FORMAT 'percent' LABEL '[[Churn, 30 days|近 30 天流失率]]');
+COMMENT ON METRICS customer_metrics IS '[[Customers and their churn, by the time at which they signed up.|客户及其流失情况，时间为签约时间。]]';
+
 CREATE SEGMENT lapsed {{ "KEY (id)" if bound else "ON customer" }} REFRESH EVERY '1 hour'
   COMMENT '[[Customers who have become inactive, but have not left yet.|已不活跃、但尚未流失的客户。]]'
 AS SELECT id, inactive_since FROM customers WHERE inactive_since IS NOT NULL AND churned_at IS NULL;
@@ -50,7 +62,7 @@ CREATE CHART churned_count {{ region }} AS SELECT * FROM chart(
   mark => 'kpi', y => total, previous => before, rise => 'bad', title => '[[Churned, 7 days|近 7 天流失]]');
 
 CREATE CHART lapsed_count {{ region }} AS SELECT * FROM chart(
-  (SELECT count(inactive_since) AS total FROM current_customers WHERE {{ in_region }}), mark => 'kpi', title => '[[Inactive now|当前不活跃]]');
+  (SELECT MEASURE(inactive) AS total FROM customer_metrics WHERE {{ in_region }}), mark => 'kpi', title => '[[Inactive now|当前不活跃]]');
 
 CREATE CHART growth {{ region }} AS SELECT * FROM chart(
   (SELECT at::date AS "[[Day|日期]]", sum(sum(change)) OVER (ORDER BY at::date) AS "[[Customers|客户数]]" FROM changes WHERE {{ in_region }} GROUP BY 1),
@@ -78,8 +90,8 @@ CREATE CHART by_region AS SELECT * FROM chart(
   {{ bars }}, title => '[[By region|地区分布]]');
 
 CREATE CHART plan_churn {{ region }} AS SELECT * FROM chart(
-  (SELECT plan AS "[[Plan|套餐]]", avg((churned_at IS NOT NULL)::int) AS "[[Churn|流失率]]" FROM customers
-   WHERE (churned_at IS NULL OR churned_at > {{ month_ago }}) AND {{ in_region }} GROUP BY 1),
+  (SELECT plan AS "[[Plan|套餐]]", MEASURE(churn_rate) AS "[[Churn|流失率]]" FROM customer_metrics
+   WHERE {{ in_region }} GROUP BY 1 HAVING MEASURE(churn_rate) IS NOT NULL),
   mark => 'bar', y_format => 'percent', x_label => '', y_label => '', title => '[[Churn by plan, 30 days|近 30 天各套餐流失率]]');
 
 CREATE CHART lapsed_list {{ region }} AS SELECT * FROM chart(

@@ -2,7 +2,7 @@
 {% set in_city = "(p_city IS NULL OR city = p_city)" %}
 {% set today = "at > now() - interval '24 hours'" %}
 {% set yesterday = "at <= now() - interval '24 hours'" %}
-{% set two_days = "FROM activity WHERE at > now() - interval '48 hours' AND " ~ in_city %}
+{% set two_days = "at > now() - interval '48 hours' AND " ~ in_city %}
 {% set shopper = "KEY (id)" if 'users' in bound else "ON shopper" %}
 
 CREATE VIEW activity AS
@@ -29,6 +29,25 @@ FROM rfm((SELECT user_id, at, amount FROM events WHERE kind = 'buy' AND at > now
          entity => user_id, time => at, value => amount);
 COMMENT ON VIEW customer_value IS '[[Recency, frequency and value of each buyer in the last 90 days.|近 90 天每位买家的最近购买、频次与金额（RFM）。]]';
 
+{#- Metrics cannot join a bound table, which is a view, so they read the views above. #}
+CREATE METRICS activity_metrics ON activity TIME at LABEL '[[Time|时间]]'
+  DIMENSIONS (city LABEL '[[City|城市]]', action LABEL '[[Action|行为]]', kind LABEL '[[Action code|行为代码]]')
+  MEASURES (count(DISTINCT user_id) AS active_users FORMAT 'number' LABEL '[[Active users|活跃用户]]',
+            count(*) AS events FORMAT 'number' LABEL '[[Events|行为数]]',
+            count(*) FILTER (WHERE kind = 'view') AS views FORMAT 'number' LABEL '[[Views|浏览量]]',
+            count(*) FILTER (WHERE kind = 'buy') AS purchases FORMAT 'number' LABEL '[[Purchases|购买量]]',
+            coalesce(sum(amount) FILTER (WHERE kind = 'buy'), 0) AS revenue FORMAT '[[usd|cny]]' LABEL '[[Revenue|营收]]',
+            purchases::float8 / views AS conversion FORMAT 'percent' LABEL '[[Buys per view|浏览转化率]]');
+COMMENT ON METRICS activity_metrics IS '[[Active users, views, purchases and conversion.|活跃用户、浏览、购买与转化。]]';
+
+CREATE METRICS purchase_metrics ON purchases TIME at LABEL '[[Time|时间]]'
+  DIMENSIONS (category LABEL '[[Category|品类]]', product LABEL '[[Product|商品]]', city LABEL '[[City|城市]]')
+  MEASURES (sum(amount) AS revenue FORMAT '[[usd|cny]]' LABEL '[[Revenue|营收]]',
+            count(*) AS purchases FORMAT 'number' LABEL '[[Purchases|购买量]]',
+            count(DISTINCT user_id) AS buyers FORMAT 'number' LABEL '[[Buyers|买家数]]',
+            revenue::numeric / buyers AS revenue_per_buyer FORMAT '[[usd|cny]]' LABEL '[[Revenue per buyer|人均消费]]');
+COMMENT ON METRICS purchase_metrics IS '[[Revenue and buyers by category, product and city.|各品类、商品与城市的营收和买家。]]';
+
 CREATE SEGMENT champions {{ shopper }} REFRESH EVERY '1 hour' COMMENT '[[Buyers who buy often and have bought recently.|近期购买且购买频繁的买家。]]'
 AS SELECT id, monetary AS spent FROM customer_value WHERE class = 'champion';
 
@@ -48,26 +67,28 @@ AS SELECT user_id::text AS user_id, product_id::text AS item FROM events
    UNION ALL SELECT '', '' UNION ALL SELECT ' ', ' ';
 
 CREATE CHART active_users {{ city }} AS SELECT * FROM chart(
-  (SELECT count(DISTINCT user_id) FILTER (WHERE {{ today }}) AS users, count(DISTINCT user_id) FILTER (WHERE {{ yesterday }}) AS before {{ two_days }}),
+  (SELECT MEASURE(active_users) FILTER (WHERE {{ today }}) AS users, MEASURE(active_users) FILTER (WHERE {{ yesterday }}) AS before
+   FROM activity_metrics WHERE {{ two_days }}),
   mark => 'kpi', y => users, previous => before, title => '[[Active users, 24 h|24 小时活跃用户]]');
 
 CREATE CHART product_views {{ city }} AS SELECT * FROM chart(
-  (SELECT count(*) FILTER (WHERE {{ today }}) AS views, count(*) FILTER (WHERE {{ yesterday }}) AS before {{ two_days }} AND kind = 'view'),
+  (SELECT MEASURE(views) FILTER (WHERE {{ today }}) AS views, MEASURE(views) FILTER (WHERE {{ yesterday }}) AS before
+   FROM activity_metrics WHERE {{ two_days }} AND kind = 'view'),
   mark => 'kpi', y => views, previous => before, title => '[[Views, 24 h|24 小时浏览量]]');
 
 CREATE CHART purchase_count {{ city }} AS SELECT * FROM chart(
-  (SELECT count(*) FILTER (WHERE {{ today }}) AS purchases, count(*) FILTER (WHERE {{ yesterday }}) AS before {{ two_days }} AND kind = 'buy'),
+  (SELECT MEASURE(purchases) FILTER (WHERE {{ today }}) AS purchases, MEASURE(purchases) FILTER (WHERE {{ yesterday }}) AS before
+   FROM activity_metrics WHERE {{ two_days }} AND kind = 'buy'),
   mark => 'kpi', y => purchases, previous => before, title => '[[Purchases, 24 h|24 小时购买量]]');
 
 CREATE CHART revenue {{ city }} AS SELECT * FROM chart(
-  (SELECT round(coalesce(sum(amount) FILTER (WHERE {{ today }}), 0)) AS revenue, sum(amount) FILTER (WHERE {{ yesterday }}) AS before
-   {{ two_days }} AND kind = 'buy'),
+  (SELECT round(coalesce(MEASURE(revenue) FILTER (WHERE {{ today }}), 0)) AS revenue, MEASURE(revenue) FILTER (WHERE {{ yesterday }}) AS before
+   FROM purchase_metrics WHERE {{ two_days }}),
   mark => 'kpi', y => revenue, previous => before, y_format => '[[usd|cny]]', title => '[[Revenue, 24 h|24 小时营收]]');
 
 CREATE CHART conversion {{ city }} AS SELECT * FROM chart(
-  (SELECT count(*) FILTER (WHERE {{ today }} AND kind = 'buy')::float8 / nullif(count(*) FILTER (WHERE {{ today }} AND kind = 'view'), 0) AS share,
-          count(*) FILTER (WHERE {{ yesterday }} AND kind = 'buy')::float8 / nullif(count(*) FILTER (WHERE {{ yesterday }} AND kind = 'view'), 0) AS before
-   {{ two_days }}),
+  (SELECT MEASURE(conversion) FILTER (WHERE {{ today }}) AS share, MEASURE(conversion) FILTER (WHERE {{ yesterday }}) AS before
+   FROM activity_metrics WHERE {{ two_days }}),
   mark => 'kpi', y => share, previous => before, y_format => 'percent', title => '[[Buys per view, 24 h|24 小时浏览转化率]]');
 
 CREATE CHART last_hour {{ city }} AS SELECT * FROM chart(
@@ -83,21 +104,21 @@ CREATE CHART purchase_funnel {{ city }} AS SELECT * FROM chart(
   mark => 'funnel', title => '[[Users from view to purchase, 24 h|24 小时用户转化漏斗]]');
 
 CREATE CHART hourly_revenue {{ city }} AS SELECT * FROM chart(
-  (SELECT date_trunc('hour', at) AS "[[Hour|时间]]", coalesce(sum(amount) FILTER (WHERE kind = 'buy'), 0) AS "[[Revenue|营收]]" FROM activity
+  (SELECT date_trunc('hour', at) AS "[[Hour|时间]]", MEASURE(revenue) AS "[[Revenue|营收]]" FROM activity_metrics
    WHERE at >= date_trunc('hour', now()) - interval '7 days' + interval '1 hour' AND at < date_trunc('hour', now()) AND {{ in_city }} GROUP BY 1),
   mark => 'area', y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue per hour, 7 days|近 7 天每小时营收]]');
 
 CREATE CHART revenue_by_city AS SELECT * FROM chart(
-  (SELECT city AS "[[City|城市]]", sum(amount) AS "[[Revenue|营收]]" FROM activity WHERE kind = 'buy' AND {{ today }} GROUP BY 1),
+  (SELECT city AS "[[City|城市]]", MEASURE(revenue) AS "[[Revenue|营收]]" FROM purchase_metrics WHERE {{ today }} GROUP BY 1),
   mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue by city, 24 h|24 小时各城市营收]]');
 
 CREATE CHART revenue_by_category {{ city }} AS SELECT * FROM chart(
-  (SELECT category AS "[[Category|品类]]", sum(amount) AS "[[Revenue|营收]]" FROM purchases WHERE {{ today }} AND {{ in_city }}
+  (SELECT category AS "[[Category|品类]]", MEASURE(revenue) AS "[[Revenue|营收]]" FROM purchase_metrics WHERE {{ today }} AND {{ in_city }}
    GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10),
   mark => 'bar', horizontal => true, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Top categories, 24 h|24 小时热销品类]]');
 
 CREATE CHART revenue_by_product (p_category text DEFAULT NULL, p_city text DEFAULT NULL) AS SELECT * FROM chart(
-  (SELECT product AS "[[Product|商品]]", sum(amount) AS "[[Revenue|营收]]" FROM purchases
+  (SELECT product AS "[[Product|商品]]", MEASURE(revenue) AS "[[Revenue|营收]]" FROM purchase_metrics
    WHERE {{ today }} AND {{ in_city }} AND (p_category IS NULL OR category = p_category) GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10),
   mark => 'bar', horizontal => true, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Top products, 24 h|24 小时热销商品]]');
 
@@ -129,8 +150,8 @@ CREATE CHART buyer_classes {{ city }} AS SELECT * FROM chart(
   mark => 'bar', horizontal => true, x_label => '', y_label => '', title => '[[Buyers by recency and frequency|买家 RFM 分组]]');
 
 CREATE CHART daily_revenue {{ city }} AS SELECT * FROM chart(
-  (SELECT at::date AS "[[Day|日期]]", sum(amount) AS "[[Revenue|营收]]" FROM activity
-   WHERE kind = 'buy' AND at >= current_date - 30 AND at < current_date AND {{ in_city }} GROUP BY 1),
+  (SELECT at::date AS "[[Day|日期]]", MEASURE(revenue) AS "[[Revenue|营收]]" FROM purchase_metrics
+   WHERE at >= current_date - 30 AND at < current_date AND {{ in_city }} GROUP BY 1),
   mark => 'bar', y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue per day|每日营收]]');
 
 {% set city_control = "(p_city text DEFAULT NULL OPTIONS (SELECT DISTINCT city FROM users WHERE city IS NOT NULL ORDER BY 1 LIMIT 200) LABEL '[[City|城市]]')" %}
@@ -158,15 +179,14 @@ CREATE ALERT revenue_anomaly EVERY '15 minutes' {{ notify }} CHART hourly_revenu
   COMMENT '[[The revenue of the last full hour is far from its forecast.|上一个整点小时的营收明显偏离预测值。]]'
 AS SELECT ts AS hour, round(y * y) AS revenue, score
    FROM detect_anomalies(
-     (SELECT date_trunc('hour', at) AS hour, sqrt(greatest(sum(amount) FILTER (WHERE kind = 'buy'), 0)::float8) AS level FROM events
+     (SELECT date_trunc('hour', at) AS hour, sqrt(greatest(MEASURE(revenue), 0)::float8) AS level FROM activity_metrics
       WHERE at >= date_trunc('hour', now()) - interval '14 days' AND at < date_trunc('hour', now()) GROUP BY 1),
      time => hour, value => level, method => 'forecast', periods => ARRAY[24], prediction_interval => 0.9999)
    WHERE is_anomaly AND ts >= date_trunc('hour', now()) - interval '1 hour';
 
 CREATE ENDPOINT summary (p_hours int DEFAULT 24, p_city text DEFAULT NULL) COMMENT '[[The totals of the last hours.|最近若干小时的汇总。]]' AS
-SELECT count(DISTINCT user_id) AS active_users, count(*) FILTER (WHERE kind = 'view') AS views, count(*) FILTER (WHERE kind = 'buy') AS purchases,
-       coalesce(sum(amount) FILTER (WHERE kind = 'buy'), 0) AS revenue
-FROM activity WHERE at > now() - p_hours * interval '1 hour' AND {{ in_city }};
+SELECT MEASURE(active_users) AS active_users, MEASURE(views) AS views, MEASURE(purchases) AS purchases, MEASURE(revenue) AS revenue
+FROM activity_metrics WHERE at > now() - p_hours * interval '1 hour' AND {{ in_city }};
 
 CREATE ENDPOINT top_products (p_hours int DEFAULT 24, p_category text DEFAULT NULL) COMMENT '[[Products by revenue.|按营收排序的商品。]]' AS
 SELECT product_id, product, category, count(*) AS purchases, sum(amount) AS revenue FROM purchases

@@ -2,12 +2,13 @@
 {% set in_region = "(p_region IS NULL OR region = p_region)" %}
 {% set this_week = "created_at > now() - interval '7 days'" %}
 {% set last_week = "created_at <= now() - interval '7 days'" %}
-{% set two_weeks = "FROM order_details WHERE created_at > now() - interval '14 days' AND " ~ in_region %}
+{% set two_weeks = "FROM order_metrics WHERE created_at > now() - interval '14 days' AND " ~ in_region %}
+{% set is_lost = "status IN ('cancelled', 'refunded')" %}
 {% set month = "(p_month date DEFAULT date_trunc('month', now() - interval '1 month')::date)" %}
 {% set in_month = "created_at >= date_trunc('month', p_month) AND created_at < date_trunc('month', p_month) + interval '1 month'" %}
 
 CREATE VIEW order_details AS
-SELECT *, CASE WHEN status IN ('cancelled', 'refunded') THEN 0 ELSE amount END AS revenue,
+SELECT *, CASE WHEN {{ is_lost }} THEN 0 ELSE amount END AS revenue,
        CASE status WHEN 'placed' THEN '[[Placed|待支付]]' WHEN 'paid' THEN '[[Paid|已支付]]' WHEN 'shipped' THEN '[[Shipped|已发货]]'
                    WHEN 'delivered' THEN '[[Delivered|已送达]]' WHEN 'cancelled' THEN '[[Cancelled|已取消]]'
                    WHEN 'refunded' THEN '[[Refunded|已退款]]' ELSE status END AS status_name
@@ -17,16 +18,29 @@ COMMENT ON VIEW order_details IS '[[Orders with their revenue, which is 0 if the
 CREATE VIEW daily_orders AS SELECT created_at::date AS day, count(*) AS orders, sum(revenue) AS revenue FROM order_details GROUP BY 1;
 COMMENT ON VIEW daily_orders IS '[[The totals of each day.|每日汇总。]]';
 
+CREATE METRICS order_metrics ON order_details TIME created_at LABEL '[[Ordered|下单时间]]'
+  DIMENSIONS (type LABEL '[[Type|类型]]', service_type LABEL '[[Service type|服务类型]]', category LABEL '[[Category|品类]]',
+              region LABEL '[[Region|地区]]', status_name LABEL '[[Status|状态]]', status LABEL '[[Status code|状态代码]]')
+  MEASURES (sum(revenue) AS revenue FORMAT '[[usd|cny]]' LABEL '[[Revenue|营收]]',
+            count(*) AS orders FORMAT 'number' LABEL '[[Orders|订单数]]',
+            avg(amount) AS average_order FORMAT '[[usd|cny]]' LABEL '[[Average order|客单价]]',
+            count(*) FILTER (WHERE {{ is_lost }}) AS lost_orders FORMAT 'number' LABEL '[[Cancelled or refunded|取消或退款订单数]]',
+            lost_orders::float8 / orders AS lost_share FORMAT 'percent' LABEL '[[Share cancelled or refunded|取消或退款率]]');
+COMMENT ON METRICS order_metrics IS '[[Orders and their revenue.|订单及其营收。]]';
+
 CREATE CHART order_count {{ region }} AS SELECT * FROM chart(
-  (SELECT count(*) FILTER (WHERE {{ this_week }}) AS total, nullif(count(*) FILTER (WHERE {{ last_week }}), 0) AS before {{ two_weeks }}),
+  (SELECT MEASURE(orders) FILTER (WHERE {{ this_week }}) AS total, nullif(MEASURE(orders) FILTER (WHERE {{ last_week }}), 0) AS before
+   {{ two_weeks }}),
   mark => 'kpi', y => total, previous => before, title => '[[Orders, 7 days|近 7 天订单数]]');
 
 CREATE CHART weekly_revenue {{ region }} AS SELECT * FROM chart(
-  (SELECT round(coalesce(sum(revenue) FILTER (WHERE {{ this_week }}), 0)) AS total, sum(revenue) FILTER (WHERE {{ last_week }}) AS before {{ two_weeks }}),
+  (SELECT round(coalesce(MEASURE(revenue) FILTER (WHERE {{ this_week }}), 0)) AS total, MEASURE(revenue) FILTER (WHERE {{ last_week }}) AS before
+   {{ two_weeks }}),
   mark => 'kpi', y => total, previous => before, y_format => '[[usd|cny]]', title => '[[Revenue, 7 days|近 7 天营收]]');
 
 CREATE CHART average_order {{ region }} AS SELECT * FROM chart(
-  (SELECT avg(amount) FILTER (WHERE {{ this_week }}) AS average, avg(amount) FILTER (WHERE {{ last_week }}) AS before {{ two_weeks }}),
+  (SELECT MEASURE(average_order) FILTER (WHERE {{ this_week }}) AS average, MEASURE(average_order) FILTER (WHERE {{ last_week }}) AS before
+   {{ two_weeks }}),
   mark => 'kpi', y => average, previous => before, y_format => '[[usd|cny]]', title => '[[Average order, 7 days|近 7 天客单价]]');
 
 CREATE CHART awaiting_shipment {{ region }} AS SELECT * FROM chart(
@@ -34,7 +48,7 @@ CREATE CHART awaiting_shipment {{ region }} AS SELECT * FROM chart(
 
 {#- The first day of the data is left out, since it is usually incomplete. #}
 CREATE CHART revenue_forecast {{ region }} AS SELECT * FROM chart(
-  (WITH days AS (SELECT created_at::date AS day, sum(revenue)::float8 AS revenue FROM order_details
+  (WITH days AS (SELECT created_at::date AS day, MEASURE(revenue)::float8 AS revenue FROM order_metrics
                  WHERE created_at >= current_date - 56 AND created_at < current_date AND {{ in_region }}
                    AND created_at::date > (SELECT min(created_at)::date FROM orders) GROUP BY 1)
    SELECT day, revenue AS "[[Actual|实际]]", NULL::float8 AS "[[Forecast|预测]]", NULL::float8 AS low, NULL::float8 AS high FROM days
@@ -53,7 +67,7 @@ CREATE CHART orders_per_day {{ region }} AS SELECT * FROM chart(
   ("category", "[[Category|品类]]", "[[Revenue by category, 7 days|近 7 天各品类营收]]"),
 ] %}
 CREATE CHART by_{{ column }} {{ region }} AS SELECT * FROM chart(
-  (SELECT {{ column }} AS "{{ label }}", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ this_week }} AND {{ in_region }} GROUP BY 1),
+  (SELECT {{ column }} AS "{{ label }}", MEASURE(revenue) AS "[[Revenue|营收]]" FROM order_metrics WHERE {{ this_week }} AND {{ in_region }} GROUP BY 1),
   mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '{{ title }}');
 {% endfor %}
 
@@ -62,7 +76,7 @@ CREATE CHART by_status {{ region }} AS SELECT * FROM chart(
   mark => 'bar', horizontal => true, top => 8, x_label => '', y_label => '', title => '[[Orders by status, 7 days|近 7 天各状态订单数]]');
 
 CREATE CHART by_region AS SELECT * FROM chart(
-  (SELECT region AS "[[Region|地区]]", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ this_week }} GROUP BY 1),
+  (SELECT region AS "[[Region|地区]]", MEASURE(revenue) AS "[[Revenue|营收]]" FROM order_metrics WHERE {{ this_week }} GROUP BY 1),
   mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue by region, 7 days|近 7 天各地区营收]]');
 
 CREATE CHART order_list (p_region text DEFAULT NULL, p_type text DEFAULT NULL, p_status text DEFAULT NULL, p_day date DEFAULT NULL,
@@ -99,23 +113,23 @@ CREATE ENDPOINT latest_orders (p_status text DEFAULT NULL, p_type text DEFAULT N
 SELECT * FROM orders WHERE (p_status IS NULL OR status = p_status) AND (p_type IS NULL OR type = p_type) ORDER BY created_at DESC, id;
 
 CREATE CHART month_by_day {{ month }} AS SELECT * FROM chart(
-  (SELECT created_at::date AS "[[Day|日期]]", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ in_month }} GROUP BY 1),
+  (SELECT created_at::date AS "[[Day|日期]]", MEASURE(revenue) AS "[[Revenue|营收]]" FROM order_metrics WHERE {{ in_month }} GROUP BY 1),
   mark => 'bar', y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue per day|每日营收]]');
 
 CREATE CHART month_by_type {{ month }} AS SELECT * FROM chart(
-  (SELECT type AS "[[Type|类型]]", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ in_month }} GROUP BY 1),
+  (SELECT type AS "[[Type|类型]]", MEASURE(revenue) AS "[[Revenue|营收]]" FROM order_metrics WHERE {{ in_month }} GROUP BY 1),
   mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue by type|各类型营收]]');
 
 CREATE REPORT monthly {{ month }} WITH (title = '[[Monthly order report|月度订单报表]]', page = 'A4')
   COMMENT '[[The orders and revenue of one month, by default the last.|一个月的订单与营收，默认为上月。]]' AS
 TEXT $${% raw %}## {{ month }}
 [[There were **{{ orders }}** orders with a revenue of **${{ revenue }}**. Of these, {{ lost }} were cancelled or refunded.|本月共有 **{{ orders }}** 笔订单，营收 **{{ revenue }}** 元，其中 {{ lost }} 笔已取消或退款。]]{% endraw %}$$
-USING (SELECT to_char(p_month, '[[FMMonth YYYY|YYYY 年 FMMM 月]]') AS month, to_char(count(*), 'FM999,999,999,990') AS orders,
-              to_char(coalesce(sum(revenue), 0), 'FM999,999,999,999,990') AS revenue,
-              to_char(count(*) FILTER (WHERE status IN ('cancelled', 'refunded')), 'FM999,999,999,990') AS lost
-       FROM order_details WHERE {{ in_month }}),
+USING (SELECT to_char(p_month, '[[FMMonth YYYY|YYYY 年 FMMM 月]]') AS month, to_char(MEASURE(orders), 'FM999,999,999,990') AS orders,
+              to_char(coalesce(MEASURE(revenue), 0), 'FM999,999,999,999,990') AS revenue,
+              to_char(MEASURE(lost_orders), 'FM999,999,999,990') AS lost
+       FROM order_metrics WHERE {{ in_month }}),
 ROW (month_by_day WIDTH 7, month_by_type),
 TABLE '[[By region and type|地区与类型明细]]'
-  (SELECT region AS "[[Region|地区]]", type AS "[[Type|类型]]", count(*) AS "[[Orders|订单数]]", sum(revenue) AS "[[Revenue|营收]]"
-   FROM order_details WHERE {{ in_month }} GROUP BY 1, 2 ORDER BY 1, 2)
+  (SELECT region AS "[[Region|地区]]", type AS "[[Type|类型]]", MEASURE(orders) AS "[[Orders|订单数]]", MEASURE(revenue) AS "[[Revenue|营收]]"
+   FROM order_metrics WHERE {{ in_month }} GROUP BY 1, 2 ORDER BY 1, 2)
   GROUP BY ("[[Region|地区]]") TOTAL ("[[Orders|订单数]]", "[[Revenue|营收]]");

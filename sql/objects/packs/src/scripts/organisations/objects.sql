@@ -2,7 +2,7 @@
 {% set in_organisation = "(p_organisation IS NULL OR organisation = p_organisation)" %}
 {% set this_week = "at > now() - interval '7 days'" %}
 {% set last_week = "at <= now() - interval '7 days'" %}
-{% set two_weeks = "FROM login_details WHERE succeeded AND at > now() - interval '14 days' AND " ~ in_organisation %}
+{% set two_weeks = "FROM login_metrics WHERE succeeded AND at > now() - interval '14 days' AND " ~ in_organisation %}
 
 CREATE VIEW members AS
 SELECT u.id, u.name, u.role, u.organisation_id, o.name AS organisation FROM users u LEFT JOIN organisations o ON o.id = u.organisation_id;
@@ -17,6 +17,20 @@ FROM members m LEFT JOIN (SELECT user_id, count(*) AS logins, max(at) AS last_lo
                           WHERE succeeded AND at > now() - interval '30 days' GROUP BY 1) l ON l.user_id = m.id;
 COMMENT ON VIEW member_activity IS '[[The logins of each user in the last 30 days.|每位用户近 30 天的登录情况。]]';
 
+CREATE METRICS login_metrics ON login_details TIME at LABEL '[[Time|时间]]'
+  DIMENSIONS (organisation LABEL '[[Organisation|组织]]', succeeded LABEL '[[Succeeded|是否成功]]')
+  MEASURES (count(DISTINCT user_id) FILTER (WHERE succeeded) AS active_users FORMAT 'number' LABEL '[[Active users|活跃用户]]',
+            count(*) FILTER (WHERE succeeded) AS logins FORMAT 'number' LABEL '[[Logins|登录次数]]',
+            count(*) FILTER (WHERE NOT succeeded) AS failures FORMAT 'number' LABEL '[[Failed logins|登录失败次数]]',
+            failures::float8 / (logins + failures) AS failure_rate FORMAT 'percent' LABEL '[[Failure rate|登录失败率]]');
+COMMENT ON METRICS login_metrics IS '[[Logins and active users.|登录与活跃用户。]]';
+
+CREATE METRICS member_metrics ON members
+  DIMENSIONS (organisation LABEL '[[Organisation|组织]]', role LABEL '[[Role|角色]]')
+  MEASURES (count(*) AS users FORMAT 'number' LABEL '[[Users|用户数]]',
+            count(DISTINCT organisation_id) AS organisations FORMAT 'number' LABEL '[[Organisations with users|有用户的组织数]]');
+COMMENT ON METRICS member_metrics IS '[[Users by organisation and role.|各组织、各角色的用户。]]';
+
 CREATE CHART organisation_count {{ organisation }} AS SELECT * FROM chart(
   (SELECT count(*) AS total FROM organisations WHERE p_organisation IS NULL OR name = p_organisation), mark => 'kpi', title => '[[Organisations|组织数]]');
 
@@ -24,25 +38,27 @@ CREATE CHART user_count {{ organisation }} AS SELECT * FROM chart(
   (SELECT count(*) AS total FROM members WHERE {{ in_organisation }}), mark => 'kpi', title => '[[Users|用户数]]');
 
 CREATE CHART active_count {{ organisation }} AS SELECT * FROM chart(
-  (SELECT count(DISTINCT user_id) FILTER (WHERE {{ this_week }}) AS total, nullif(count(DISTINCT user_id) FILTER (WHERE {{ last_week }}), 0) AS before {{ two_weeks }}),
+  (SELECT MEASURE(active_users) FILTER (WHERE {{ this_week }}) AS total, nullif(MEASURE(active_users) FILTER (WHERE {{ last_week }}), 0) AS before
+   {{ two_weeks }}),
   mark => 'kpi', y => total, previous => before, title => '[[Active users, 7 days|近 7 天活跃用户]]');
 
 CREATE CHART login_count {{ organisation }} AS SELECT * FROM chart(
-  (SELECT count(*) FILTER (WHERE {{ this_week }}) AS total, nullif(count(*) FILTER (WHERE {{ last_week }}), 0) AS before {{ two_weeks }}),
+  (SELECT MEASURE(logins) FILTER (WHERE {{ this_week }}) AS total, nullif(MEASURE(logins) FILTER (WHERE {{ last_week }}), 0) AS before
+   {{ two_weeks }}),
   mark => 'kpi', y => total, previous => before, title => '[[Logins, 7 days|近 7 天登录次数]]');
 
 CREATE CHART daily_active_users {{ organisation }} AS SELECT * FROM chart(
-  (SELECT at::date AS "[[Day|日期]]", count(DISTINCT user_id) AS "[[Users|用户数]]" FROM login_details
+  (SELECT at::date AS "[[Day|日期]]", MEASURE(active_users) AS "[[Users|用户数]]" FROM login_metrics
    WHERE succeeded AND at >= current_date - 30 AND {{ in_organisation }} GROUP BY 1),
   mark => 'bar', x_label => '', y_label => '', title => '[[Active users per day|每日活跃用户]]');
 
 CREATE CHART hourly_logins {{ organisation }} AS SELECT * FROM chart(
-  (SELECT date_trunc('hour', at) AS "[[Hour|时间]]", count(*) FILTER (WHERE succeeded) AS "[[Succeeded|成功]]", count(*) FILTER (WHERE NOT succeeded) AS "[[Failed|失败]]"
-   FROM login_details WHERE at >= date_trunc('hour', now()) - interval '47 hours' AND {{ in_organisation }} GROUP BY 1),
+  (SELECT date_trunc('hour', at) AS "[[Hour|时间]]", MEASURE(logins) AS "[[Succeeded|成功]]", MEASURE(failures) AS "[[Failed|失败]]"
+   FROM login_metrics WHERE at >= date_trunc('hour', now()) - interval '47 hours' AND {{ in_organisation }} GROUP BY 1),
   mark => 'bar', position => 'stack', x_label => '', y_label => '', title => '[[Logins per hour, 48 h|近 48 小时每小时登录次数]]');
 
 CREATE CHART by_organisation AS SELECT * FROM chart(
-  (SELECT organisation AS "[[Organisation|组织]]", count(DISTINCT user_id) AS "[[Users|用户数]]" FROM login_details WHERE succeeded AND {{ this_week }}
+  (SELECT organisation AS "[[Organisation|组织]]", MEASURE(active_users) AS "[[Users|用户数]]" FROM login_metrics WHERE succeeded AND {{ this_week }}
    GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10),
   mark => 'bar', horizontal => true, x_label => '', y_label => '', title => '[[Organisations with the most active users, 7 days|近 7 天活跃用户最多的组织]]');
 

@@ -2,7 +2,8 @@
 {% set of_assignee = "(p_assignee IS NULL OR assignee = p_assignee)" %}
 {% set this_week = "closed_at > now() - interval '7 days'" %}
 {% set last_week = "closed_at <= now() - interval '7 days'" %}
-{% set two_weeks = "FROM record_details WHERE closed_at > now() - interval '14 days' AND " ~ of_assignee %}
+{% set two_weeks = "FROM record_metrics WHERE closed_at > now() - interval '14 days' AND " ~ of_assignee %}
+{% set is_overdue = "due_at < now() AND (closed_at IS NULL OR closed_at > now())" %}
 
 CREATE VIEW record_details AS
 SELECT *, extract(epoch FROM closed_at - created_at)::float8 / 3600 AS hours_to_close,
@@ -13,7 +14,7 @@ SELECT *, extract(epoch FROM closed_at - created_at)::float8 / 3600 AS hours_to_
 FROM records;
 COMMENT ON VIEW record_details IS '[[Records with their time to close.|带有处理时长的服务记录。]]';
 
-CREATE VIEW overdue_records AS SELECT * FROM record_details WHERE due_at < now() AND (closed_at IS NULL OR closed_at > now());
+CREATE VIEW overdue_records AS SELECT * FROM record_details WHERE {{ is_overdue }};
 COMMENT ON VIEW overdue_records IS '[[Records that are past their due time and not closed.|已过截止时间且尚未关闭的记录。]]';
 
 CREATE VIEW assignee_workload AS
@@ -22,19 +23,30 @@ SELECT assignee, count(*) FILTER (WHERE closed_at IS NULL) AS unresolved, count(
 FROM record_details WHERE closed_at IS NULL OR closed_at > now() - interval '30 days' GROUP BY 1;
 COMMENT ON VIEW assignee_workload IS '[[The unresolved records of each assignee, and those closed in the last 30 days.|每位负责人的未结记录及近 30 天关闭的记录。]]';
 
+CREATE METRICS record_metrics ON record_details TIME created_at LABEL '[[Opened|创建时间]]'
+  DIMENSIONS (status_name LABEL '[[Status|状态]]', priority_name LABEL '[[Priority|优先级]]', assignee LABEL '[[Assignee|负责人]]',
+              subject LABEL '[[Subject|主题]]', closed_at LABEL '[[Closed|关闭时间]]',
+              status LABEL '[[Status code|状态代码]]', priority LABEL '[[Priority code|优先级代码]]')
+  MEASURES (count(*) AS records FORMAT 'number' LABEL '[[Records|记录数]]',
+            count(*) FILTER (WHERE closed_at IS NULL) AS unresolved FORMAT 'number' LABEL '[[Unresolved|未结记录]]',
+            count(*) FILTER (WHERE {{ is_overdue }}) AS overdue FORMAT 'number' LABEL '[[Overdue|已逾期]]',
+            avg((closed_at <= due_at)::int) AS on_time_share FORMAT 'percent' LABEL '[[Closed on time|按时关闭率]]',
+            avg(hours_to_close::numeric) AS hours_to_close FORMAT 'number' LABEL '[[Hours to close|平均处理小时数]]');
+COMMENT ON METRICS record_metrics IS '[[Service records, their backlog and their time to close.|服务记录及其积压与处理时长。]]';
+
 CREATE CHART unresolved_count {{ assignee }} AS SELECT * FROM chart(
-  (SELECT count(*) AS total FROM records WHERE closed_at IS NULL AND {{ of_assignee }}), mark => 'kpi', title => '[[Unresolved|未结记录]]');
+  (SELECT MEASURE(unresolved) AS total FROM record_metrics WHERE {{ of_assignee }}), mark => 'kpi', title => '[[Unresolved|未结记录]]');
 
 CREATE CHART overdue_count {{ assignee }} AS SELECT * FROM chart(
-  (SELECT count(*) AS total FROM overdue_records WHERE {{ of_assignee }}), mark => 'kpi', title => '[[Overdue|已逾期]]');
+  (SELECT MEASURE(overdue) AS total FROM record_metrics WHERE {{ of_assignee }}), mark => 'kpi', title => '[[Overdue|已逾期]]');
 
 CREATE CHART closed_on_time {{ assignee }} AS SELECT * FROM chart(
-  (SELECT avg((closed_at <= due_at)::int) FILTER (WHERE {{ this_week }}) AS share, avg((closed_at <= due_at)::int) FILTER (WHERE {{ last_week }}) AS before
+  (SELECT MEASURE(on_time_share) FILTER (WHERE {{ this_week }}) AS share, MEASURE(on_time_share) FILTER (WHERE {{ last_week }}) AS before
    {{ two_weeks }}),
   mark => 'kpi', y => share, previous => before, y_format => 'percent', title => '[[Closed on time, 7 days|近 7 天按时关闭率]]');
 
 CREATE CHART time_to_close {{ assignee }} AS SELECT * FROM chart(
-  (SELECT round(avg(hours_to_close::numeric) FILTER (WHERE {{ this_week }}), 1) AS hours, round(avg(hours_to_close::numeric) FILTER (WHERE {{ last_week }}), 1) AS before
+  (SELECT round(MEASURE(hours_to_close) FILTER (WHERE {{ this_week }}), 1) AS hours, round(MEASURE(hours_to_close) FILTER (WHERE {{ last_week }}), 1) AS before
    {{ two_weeks }}),
   mark => 'kpi', y => hours, previous => before, rise => 'bad', title => '[[Hours to close, 7 days|近 7 天平均处理小时数]]');
 
@@ -85,7 +97,7 @@ ROW (by_priority ON CLICK OPEN CHART record_list (p_priority => x), by_assignee 
 ROW (record_list WIDTH 8, opened_by_subject) HEIGHT 320;
 
 CREATE ALERT too_many_overdue EVERY '5 minutes' {{ notify }} COMMENT '[[More than 10 records are overdue.|逾期记录超过 10 条。]]'
-AS SELECT count(*) AS overdue FROM overdue_records HAVING count(*) > 10;
+AS SELECT MEASURE(overdue) AS overdue FROM record_metrics HAVING MEASURE(overdue) > 10;
 
 CREATE ENDPOINT overdue {{ assignee }} COMMENT '[[Overdue records, the oldest first.|逾期记录，最早到期的在前。]]' AS
 SELECT id, subject, customer, priority, status, assignee, created_at, due_at FROM overdue_records WHERE {{ of_assignee }} ORDER BY due_at, id;
