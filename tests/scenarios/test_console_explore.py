@@ -187,6 +187,13 @@ class Asking(ExploreTest):
                 GROUP BY 1, 2 ORDER BY 1, 3 DESC""",
         )
 
+    def test_a_long_top_list_has_all_its_bars(self):
+        page = self.open(build_path(measures=["sum:amount"], groups=["id"], top="50"), width=390)
+        self.assert_chart(page, "SELECT id, amount FROM orders ORDER BY 2 DESC, 1 LIMIT 50")
+        self.db.run("CREATE VIEW people AS SELECT 'a customer called ' || user_id AS name, amount FROM orders")
+        page = self.open(build_path("people", measures=["sum:amount"], groups=["name"], top="20"))
+        self.assert_chart(page, "SELECT name, sum(amount) FROM people GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 20")
+
     def test_ranges_and_the_previous_period(self):
         page = self.open(build_path(tab="table", measures=["distinct:user_id", "sum:amount"]))
         today, month, year = "current_date", "date_trunc('month', now())", "date_trunc('year', now())"

@@ -6,7 +6,7 @@ import { Panel } from "../../../../../server/api/src/dashboard/panel.js";
 import { SelectField, TextField, getChartOptions, useWidth } from "../../ui/index.ts";
 import { Answer, type ViewProps } from "./Answer.tsx";
 import type { PlanProps } from "./Controls.tsx";
-import { chooseMark, listChannels, listMarks, omitsValues, proposeTitle, takesGoal, writeChartArguments } from "./drawing.ts";
+import { chooseMark, countTopBars, listChannels, listMarks, omitsValues, proposeTitle, takesGoal, writeChartArguments } from "./drawing.ts";
 import { t } from "./messages.ts";
 import type { Plan } from "./plan.ts";
 import "../../../../../server/api/src/dashboard/board.css";
@@ -57,7 +57,8 @@ export function Picture({ onOpen, ...view }: ViewProps): JSX.Element {
   const frame = useRef<HTMLDivElement>(null);
   const width = useWidth(frame);
   const { plan, onChange } = view;
-  const display = { ...getChartOptions(), format: "html", width: Math.max(width, 200), height: chooseMark(plan) === "kpi" ? 240 : width < 600 ? 360 : 460 };
+  const height = chooseMark(plan) === "kpi" ? 240 : Math.max(width < 600 ? 360 : 460, 120 + Math.min(countTopBars(plan), 100) * 22);
+  const display = { ...getChartOptions(), format: "html", width: Math.max(width, 200), height };
   const sql = width ? `SELECT convert_from(image, 'UTF8') AS html, rows, warnings FROM chart(${writeChartArguments(plan, display)})` : null;
   return (
     <div ref={frame} class="stack">

@@ -59,7 +59,7 @@ export function Workbench({ plan }: { plan: Plan }): JSX.Element {
       description={chart && <>{t.savedAs} <a href={buildObjectHref("chart", chart)}>{displayName(chart)}</a></>}
       actions={
         <>
-          <Button icon="copy" onClick={() => void copyText(location.href).then(() => showToast(common.copied))}>{t.copyLink}</Button>
+          <Button icon="copy" label={t.copyLink} onClick={() => void copyText(location.href).then(() => showToast(common.copied))}><span class="optional">{t.copyLink}</span></Button>
           <Menu icon="download" isBusy={exporting.isBusy} items={downloads}>{common.download}</Menu>
           {canCreate && <Button variant="primary" icon="chart" onClick={() => setSaving(true)}>{t.saveTitle}</Button>}
         </>

@@ -40,6 +40,11 @@ export function omitsValues(plan: Plan): boolean {
   return plan.keys.length > 1 && plan.values.length > 1 && chooseMark(plan) !== "table";
 }
 
+/** How many bars a top list asks for, or 0. By itself, chart() would sum all but the first dozen. */
+export function countTopBars(plan: Plan): number {
+  return plan.keys.length === 1 && chooseMark(plan) === "bar" ? plan.top : 0;
+}
+
 export function proposeTitle(plan: Plan): string {
   const values = omitsValues(plan) ? plan.values.slice(0, 1) : plan.values;
   return t.describe([...new Set(values.map(({ measure }) => measure.label))], plan.keys.map(({ name }) => name), plan.top);
@@ -69,10 +74,10 @@ export function writeChartArguments(plan: Plan, display: Record<string, string |
   const { question, values } = plan;
   const mark = chooseMark(plan);
   const formats = new Set((omitsValues(plan) ? values.slice(0, 1) : values).map(({ measure }) => measure.format));
-  const format = question.format || (formats.size === 1 && values[0].measure.format);
-  const options = { title: question.title || proposeTitle(plan), ...(format && { [mark === "heatmap" ? "color_format" : "y_format"]: format }), ...display };
+  const format = question.format || (formats.size === 1 && values[0].measure.format) || "";
+  const options = { title: question.title || proposeTitle(plan), [mark === "heatmap" ? "color_format" : "y_format"]: format, top: countTopBars(plan), ...display };
   const lines = [
-    Object.entries(options).map(([name, value]) => `${name} => ${quoteLiteral(value)}`).join(", "),
+    Object.entries(options).filter(([, value]) => value).map(([name, value]) => `${name} => ${quoteLiteral(value)}`).join(", "),
     ...listLayers(plan, mark),
     ...(takesGoal(mark) && isNumber(question.goal) ? [`place => 'rule', y => ${question.goal}, label => ${quoteLiteral(t.goal)}`] : []),
   ];

@@ -27,7 +27,7 @@ export const zh: typeof en = {
     "": "自动", number: "1,234", percent: "百分比", cny: "¥ 人民币", usd: "$ 美元", eur: "€ 欧元", gbp: "£ 英镑", bytes: "字节",
     duration: "秒",
   },
-  describe: (measures, keys, top) => measures.join("、") + (keys.length > 0 ? `（按${keys.join("、")}${top ? `，前 ${top} 名` : ""}）` : ""),
+  describe: (measures, keys, top) => measures.join("、") + (keys.length > 0 ? `（按${keys.join("、").replace(/^\w/, " $&")}${top ? `，前 ${top} 名` : ""}）` : ""),
   notes: (count) => `图表说明（${count}）`,
   onlyFirst: (measure) => `图表只显示“${measure}”，其余各列见表格。`,
   showRows: "查看明细", rowsBehind: "明细", allRows: "全部明细", breakDown: "下钻到",
