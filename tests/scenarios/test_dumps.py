@@ -229,6 +229,17 @@ class DumpTest(ServerTest):
         run_program(self.server, "pg_restore", "--single-transaction", "--clean", "--if-exists", "-d", name, archive)
         self.assertEqual(read_state(copy), expected)
 
+    def test_a_restore_cleans_up_metrics_that_join_by_a_key(self):
+        self.db.run("""
+            CREATE TABLE products AS SELECT 1 AS id, 'tea' AS category; ALTER TABLE products ADD PRIMARY KEY (id);
+            CREATE TABLE orders AS SELECT 1 AS id, 5 AS amount;
+            CREATE METRICS sales ON orders JOIN products USING (id) DIMENSIONS (category) MEASURES (sum(amount) AS n);
+            CREATE VIEW sums AS SELECT category, MEASURE(n) FROM sales GROUP BY 1; CREATE ENDPOINT e AS TABLE sums""")
+        archive = self.enterContext(tempfile.NamedTemporaryFile()).name
+        self.dump("--format=custom", "--file", archive)
+        run_program(self.server, "pg_restore", "--single-transaction", "--clean", "-d", self.tenant, archive)
+        self.assertEqual(self.db.run("SELECT * FROM endpoint('e')"), "tea|5")
+
     def test_literals_keep_the_types_of_their_neighbours(self):
         self.db.run("""
             CREATE TYPE level AS ENUM ('low', 'high'); CREATE TABLE t AS SELECT 1 AS id, 'low'::level AS l;

@@ -11,6 +11,7 @@ use sightline_syntax::parser::clause::grouping::{CUBE, EMPTY, ROLLUP, SETS};
 use sightline_syntax::walk;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::ViewId;
 
 use crate::Analysis;
 use crate::scope::Place;
@@ -332,7 +333,9 @@ impl Visitor for Search<'_, '_> {
         } else {
             format!("column \"{shown}\" must appear in the GROUP BY clause or be used in an aggregate function")
         };
-        ControlFlow::Break(self.analysis.error_at(SqlState::GROUPING_ERROR, message, expr))
+        let error = self.analysis.error_at(SqlState::GROUPING_ERROR, message, expr);
+        let is_metrics = table.oid.is_some_and(|oid| self.analysis.ctx.snapshot.catalog.is_metrics(ViewId(oid)));
+        ControlFlow::Break(if is_metrics { error.hint("If it is a measure, write it in MEASURE().") } else { error })
     }
 
     fn post_visit_expr(&mut self, _: &Expr) -> ControlFlow<Error> {

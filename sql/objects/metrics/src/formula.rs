@@ -218,12 +218,14 @@ pub(crate) fn fold_measures(aggregates: &Aggregates, formula: &mut Expr, measure
 pub(crate) fn guard_divisions(aggregates: &Aggregates, formula: &mut Expr) -> Result<bool> {
     let mut divides = false;
     aggregates.visit(formula, &mut |part, is_aggregated| {
-        if let (Expr::BinaryOp { op: BinaryOperator::Divide, right, .. }, false) = (part, is_aggregated)
-            && !matches!(**right, Expr::Value(_))
+        if let (Expr::BinaryOp { op: op @ (BinaryOperator::Divide | BinaryOperator::Modulo), right, .. }, false) =
+            (part, is_aggregated)
         {
-            // An untyped zero also suits money.
-            **right = call("nullif", vec![(**right).clone(), Expr::value(Value::SingleQuotedString("0".into()))]);
-            divides = true;
+            divides |= *op == BinaryOperator::Divide;
+            if !matches!(**right, Expr::Value(_)) {
+                // An untyped zero also suits money.
+                **right = call("nullif", vec![(**right).clone(), Expr::value(Value::SingleQuotedString("0".into()))]);
+            }
         }
         Ok(!is_aggregated)
     })?;

@@ -3,21 +3,25 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use datafusion::logical_expr::LogicalPlan;
 use sightline_chart::options::Owner;
 use sightline_chart::spec::Spec;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::collation::ViewCollations;
+use sightline_context::derived::list_inputs;
+use sightline_context::error::from_datafusion;
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{resolve_creation, resolve_relation};
 use sightline_context::stored::Stored;
-use sightline_plan::metrics::MetricsSource;
+use sightline_passes::walk::Walk;
+use sightline_plan::metrics::{MetricsSource, find_stored_table};
 use sightline_plan::plan_query;
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_session::statement::table::check_views;
 use sightline_session::statement::view::define_view;
-use sightline_session::statement::{done, require_level};
+use sightline_session::statement::{done, names, require_level};
 use sightline_storage::catalog::level::METRICS_LEVEL;
 use sightline_storage::catalog::{AccessDef, ViewDef};
 use sightline_storage::command::Op;
@@ -27,13 +31,13 @@ use sightline_syntax::parser::feature::metrics::{ChangeMetrics, CreateMetrics, F
 use sightline_syntax::parser::{self, Body};
 use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::ColumnId;
+use sightline_types::ids::{ColumnId, SchemaId};
 use sightline_types::sql_type::SqlType;
 use sightline_types::zone::Zone;
 use sqlparser::ast::{Expr, Query};
 
 use crate::definition::{Appearance, Metrics, refuse_kind};
-use crate::expand::Blueprint;
+use crate::expand::{Blueprint, may_restore};
 use crate::formula::{Aggregates, Inliner, guard_divisions};
 
 /// The most dimensions and measures together. Every query of the metrics plans them all.
@@ -54,7 +58,7 @@ async fn change_metrics(session: &mut Session, change: &ChangeMetrics) -> Result
     for name in &change.names {
         match resolve_relation(&ctx, name) {
             Ok(Relation::View(view)) if ctx.snapshot.catalog.is_metrics(view.id) => {}
-            Ok(_) => return Err(refuse_kind(&sightline_session::statement::names::last(name))),
+            Ok(_) => return Err(refuse_kind(&names::last(name))),
             Err(_) => {}
         }
     }
@@ -78,6 +82,9 @@ fn create_metrics(session: &mut Session, create: &CreateMetrics) -> Result<()> {
     if dimensions.len() + create.measures.len() > FIELDS_MAX {
         let message = format!("metrics can have at most {FIELDS_MAX} dimensions and measures");
         return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
+    }
+    if dimensions.iter().any(|field| matches!(field.expr, Expr::Wildcard(_) | Expr::QualifiedWildcard(..))) {
+        return Err(Error::new(SqlState::SYNTAX_ERROR, "a dimension cannot be a star").hint("List the columns."));
     }
     let metrics = Metrics {
         has_time: create.time.is_some(),
@@ -105,7 +112,10 @@ fn create_metrics(session: &mut Session, create: &CreateMetrics) -> Result<()> {
     }
     check_time(&metrics, &view)?;
     let ctx = session.context()?;
-    Blueprint::plan(&ctx, &MetricsSource::for_check(&ctx, view.clone()))?;
+    let blueprint = Blueprint::plan(&ctx, &MetricsSource::for_check(&ctx, view.clone()))?;
+    if let Some((error, _)) = blueprint.find_fault(&view.name).filter(|_| !may_restore(&ctx)) {
+        return Err(error);
+    }
     for ((name, ty), mut formula) in view.columns[dimensions.len()..].iter().zip(formulas) {
         let is_integer = matches!(ty, SqlType::SmallInt | SqlType::Integer | SqlType::BigInt);
         if is_integer && guard_divisions(&aggregates, &mut formula)? {
@@ -170,11 +180,7 @@ fn forget_collations(session: &mut Session, ctx: &QueryContext, create: &CreateM
     session.apply(allowed, Vec::from_iter(stored.map(|stored| Op::DropDefinition(stored.id))))
 }
 
-fn store_metrics(
-    session: &mut Session,
-    key: &(sightline_types::ids::SchemaId, String),
-    metrics: &Metrics,
-) -> Result<Arc<ViewDef>> {
+fn store_metrics(session: &mut Session, key: &(SchemaId, String), metrics: &Metrics) -> Result<Arc<ViewDef>> {
     let ctx = session.context()?;
     let view = ctx.snapshot.catalog.views.get(key).ok_or_else(|| Error::internal("new metrics are missing"))?;
     let allowed = authorize(&ctx.identity, Action::ChangeView(view))?;
@@ -228,19 +234,28 @@ fn list_names(ctx: &QueryContext, view: &ViewDef) -> Option<Vec<String>> {
     Some(planned.columns.iter().map(|column| column.name.clone()).collect())
 }
 
-/// Refuses a change of tables after which a join of metrics could multiply rows.
+/// Refuses a change of a joined table after which the join could multiply rows.
 pub(crate) fn check_keys(ctx: &QueryContext, changed: &[u32]) -> Result<()> {
     let catalog = &ctx.snapshot.catalog;
-    let is_affected = |view: &ViewDef| view.depends_on.iter().any(|oid| changed.contains(oid));
-    for view in catalog.views.values().filter(|view| is_affected(view) && catalog.is_metrics(view.id)) {
+    let is_affected = |view: &ViewDef| {
+        list_inputs(catalog, &view.depends_on, |_| true).iter().any(|table| changed.contains(&table.id.0))
+    };
+    let reads_changed = |node: &LogicalPlan| {
+        let table = if let LogicalPlan::TableScan(scan) = node { find_stored_table(scan) } else { None };
+        Ok(table.is_some_and(|(table, _)| changed.contains(&table.id.0)))
+    };
+    for view in
+        catalog.views.values().filter(|view| catalog.is_metrics(view.id) && !may_restore(ctx) && is_affected(view))
+    {
         let inside = Arc::new(ctx.of_view(view)?);
-        // The check of views reports all other errors.
-        if let Err(cause) = Blueprint::plan(&inside, &MetricsSource::for_check(&inside, view.clone()))
-            && cause.code() == crate::expand::MULTIPLIES_ROWS
+        // The check of views reports a query that no longer plans.
+        if let Ok(blueprint) = Blueprint::plan(&inside, &MetricsSource::for_check(&inside, view.clone()))
+            && let Some((cause, joined)) = blueprint.find_fault(&view.name)
+            && joined.exists(reads_changed).map_err(from_datafusion)?
         {
-            let message = format!("cannot remove a key that metrics {} depend on", view.name);
+            let message = format!("cannot leave metrics {} without a key that they join by", view.name);
             let error = Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message);
-            return Err(error.detail(format!("Without it, {}.", cause.message())));
+            return Err(error.detail(format!("Then {}.", cause.message())).hint("Replace or drop the metrics first."));
         }
     }
     Ok(())

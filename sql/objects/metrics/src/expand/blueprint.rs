@@ -3,24 +3,22 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use arrow::array::ArrayRef;
-use arrow::datatypes::FieldRef;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{Column, DFSchema, Result};
-use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, TableScan, lit};
+use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, TableScan};
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
-use sightline_passes::inline_udf::Kernel;
 use sightline_passes::walk::Walk;
 use sightline_plan::metrics::MetricsSource;
 use sightline_syntax::column_names::hide;
 use sightline_syntax::parser;
 use sightline_types::error;
 
-use super::keys::{check_lookups, is_subquery, refuse_sets};
+use super::keys::{find_fault, is_subquery, refuse_sets};
 use super::path::refuse_use;
 use super::prune::remove_unread_joins;
+use super::trap::{refuse_rows, refuse_value};
 use crate::definition::Metrics;
 use crate::formula::{Aggregates, guard_divisions, refuse_column};
 use crate::written::{find_select, list_expressions};
@@ -55,7 +53,7 @@ fn replace_by_column(name: String) -> Transformed<Expr> {
 
 impl Blueprint {
     /// # Errors
-    /// [`MULTIPLIES_ROWS`](super::MULTIPLIES_ROWS), and those of planning the query.
+    /// Those of planning the query. Its joins are not checked.
     pub(crate) fn plan(ctx: &Arc<QueryContext>, source: &MetricsSource) -> error::Result<Blueprint> {
         let (view, catalog) = (&source.view, &ctx.snapshot.catalog);
         let (dimension_count, aggregates) = (Metrics::of(catalog, view)?.dimensions.len(), Aggregates::of(catalog)?);
@@ -64,11 +62,15 @@ impl Blueprint {
             guard_divisions(&aggregates, formula)?;
         }
         let (rows, columns) = inline_columns(&source.draft_plan(ctx, query)?, &view.name).map_err(from_datafusion)?;
-        check_lookups(ctx, &rows, &view.name).map_err(from_datafusion)?;
         for ((name, _), formula) in view.columns.iter().zip(&columns).skip(dimension_count) {
             check_aggregated(name, formula).map_err(from_datafusion)?;
         }
         Ok(Blueprint { rows, columns, dimension_count })
+    }
+
+    /// Why a join could multiply rows, if one could, and what it joins.
+    pub(crate) fn find_fault(&self, metrics: &str) -> Option<(error::Error, &LogicalPlan)> {
+        find_fault(&self.rows, metrics)
     }
 
     /// The formula of a measure over the results of its aggregates, each restricted by `filter`. They are added to `aggregates`,
@@ -111,26 +113,20 @@ impl Blueprint {
         let is_computed = |position: usize, name: &String| position < self.dimension_count && mentions.contains(name);
         let computed = columns().filter(|(position, ((name, _), _))| is_computed(*position, name));
         let readers = Vec::from_iter(computed.map(|(_, (_, expr))| expr).chain(&arguments).cloned());
-        let (rows, mut items) = (remove_unread_joins(&self.rows, &readers)?, Vec::new());
+        let (mut rows, mut items) = (remove_unread_joins(&self.rows, &readers)?, Vec::new());
+        // CREATE has checked the joins, but the reader's masks may hide a key, and a restore plans queries before it adds the keys.
+        if let Some((error, _)) = find_fault(&rows, &source.view.name) {
+            rows = Arc::new(refuse_rows(rows, error)?);
+        }
         for (position, ((name, ty), expr)) in columns() {
-            let item =
-                if is_computed(position, name) { expr.clone() } else { build_trap(&rows, name, ty.field_ref(name)) };
-            items.push(item.alias(name));
+            let refuse = || refuse_value(&rows, ty.field_ref(name), refuse_use(name));
+            items.push(if is_computed(position, name) { expr.clone() } else { refuse() }.alias(name));
         }
         items.extend(arguments.into_iter().enumerate().map(|(n, argument)| argument.alias(name_argument(n))));
         let draft = LogicalPlanBuilder::from(rows).project(items)?.build()?;
         let rows = source.complete_plan(ctx, draft).map_err(to_datafusion)?;
         LogicalPlanBuilder::from(rows).alias(scan.table_name.clone())?.build()
     }
-}
-
-/// A column that fails if it is read. The optimizer removes it, unless a subquery reads a measure of its outer query.
-fn build_trap(rows: &LogicalPlan, column: &str, field: FieldRef) -> Expr {
-    let name = column.to_owned();
-    let refuse = move |_: &[ArrayRef]| -> Result<ArrayRef> { Err(to_datafusion(refuse_use(&name))) };
-    // A call of constants would be evaluated while it is planned.
-    let argument = rows.schema().columns().into_iter().next().map_or_else(|| lit(true), Expr::Column);
-    Kernel::call(&format!("ungrouped {column}"), field, vec![argument], Arc::new(refuse))
 }
 
 /// The input of the plan's aggregate node, and each column of the plan as an expression over it.
@@ -162,6 +158,10 @@ fn substitute_columns(expr: &Expr, schema: &DFSchema, values: &[Expr]) -> Result
 fn check_aggregated(measure: &str, formula: &Expr) -> Result<()> {
     let checked = formula.apply(|part| {
         let subquery = match part {
+            Expr::AggregateFunction(call) if call.func.name() == "grouping" => {
+                let message = format!("measure \"{measure}\" cannot call grouping");
+                return Err(to_datafusion(error::Error::new(error::SqlState::GROUPING_ERROR, message)));
+            }
             Expr::AggregateFunction(_) => return Ok(TreeNodeRecursion::Jump),
             Expr::Column(column) => return Err(to_datafusion(refuse_column(measure, &column.name))),
             Expr::ScalarSubquery(subquery) => subquery,

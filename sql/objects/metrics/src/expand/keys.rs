@@ -6,20 +6,23 @@ use std::sync::Arc;
 use arrow::datatypes::DataType;
 use datafusion::common::{Column, DFSchema, JoinType, Result};
 use datafusion::logical_expr::utils::split_conjunction;
-use datafusion::logical_expr::{BinaryExpr, Distinct, Expr, ExprSchemable, Join, LogicalPlan, Operator, TableScan};
+use datafusion::logical_expr::{
+    BinaryExpr, Distinct, DistinctOn, Expr, ExprSchemable, Join, LogicalPlan, Operator, TableScan,
+};
 use sightline_context::query::QueryContext;
-use sightline_functions::error::to_datafusion;
+use sightline_passes::lower::distinct_on::KEYS;
 use sightline_passes::walk::Walk;
 use sightline_plan::metrics::{MetricsSource, find_stored_table};
 use sightline_plan::protect::barrier::Barrier;
 use sightline_storage::catalog::{IndexColumn, IndexKey};
 use sightline_syntax::parser::restore::MARKER;
 use sightline_types::error::{Error, SqlState};
+use sightline_types::sql_type::SqlType;
 
 use super::path::find_column;
 
-/// PostgreSQL's code for a foreign key or ON CONFLICT without a matching unique constraint is `invalid_column_reference`.
-pub(crate) const MULTIPLIES_ROWS: SqlState = SqlState::new("42P10");
+/// PostgreSQL's code for ON CONFLICT without a matching unique constraint.
+pub(super) const MULTIPLIES_ROWS: SqlState = SqlState::new("42P10");
 
 pub(super) fn refuse_sets(metrics: &str) -> Error {
     let message = format!("a set-returning function would multiply the rows of metrics \"{metrics}\"");
@@ -34,24 +37,29 @@ pub(super) fn has_subquery(expr: &Expr) -> Result<bool> {
     expr.exists(|part| Ok(is_subquery(part)))
 }
 
-/// Checks that the rows of metrics are those of their first table.
-pub(super) fn check_lookups(ctx: &QueryContext, rows: &LogicalPlan, metrics: &str) -> Result<()> {
-    let error = match rows {
-        LogicalPlan::Filter(_) | LogicalPlan::Projection(_) => return check_lookups(ctx, rows.inputs()[0], metrics),
+/// Why the rows of metrics might not be those of their first table, and the part of the plan that is at fault.
+pub(super) fn find_fault<'a>(rows: &'a LogicalPlan, metrics: &str) -> Option<(Error, &'a LogicalPlan)> {
+    match rows {
+        LogicalPlan::Filter(_) | LogicalPlan::Projection(_) => find_fault(rows.inputs()[0], metrics),
         LogicalPlan::Join(join) if [JoinType::Inner, JoinType::Left].contains(&join.join_type) => {
-            if matches_once(ctx, join, 1) {
-                return check_lookups(ctx, &join.left, metrics);
+            if matches_once(join, 1, &[]) {
+                return find_fault(&join.left, metrics);
             }
             let table = join.right.schema().iter().find_map(|(table, _)| table).map_or("", |table| table.table());
-            Error::new(MULTIPLIES_ROWS, format!("the join to \"{table}\" could multiply the rows of metrics \"{metrics}\""))
-                .detail("Its condition does not equate all columns of a primary key or unique constraint, or a mask hides one of them.")
-                .hint("Add such a key, or join a subquery that groups by those columns.")
+            let message = format!("the join to \"{table}\" could multiply the rows of metrics \"{metrics}\"");
+            let error = Error::new(MULTIPLIES_ROWS, message)
+                .detail("Its condition must equate all columns of a unique key that is neither deferrable nor masked.")
+                .hint("Add such a key, or join a subquery that groups by those columns.");
+            Some((error, &join.right))
         }
-        LogicalPlan::Unnest(_) | LogicalPlan::Join(_) => refuse_sets(metrics),
-        _ if is_metrics(rows) => Error::unsupported("metrics cannot be declared on other metrics"),
-        _ => return Ok(()),
-    };
-    Err(to_datafusion(error))
+        LogicalPlan::Unnest(_) | LogicalPlan::Join(_) => Some((refuse_sets(metrics), rows)),
+        _ => is_metrics(rows).then(|| (Error::unsupported("metrics cannot be declared on other metrics"), rows)),
+    }
+}
+
+/// Whether a dump may be in the middle of its restore. It drops keys first and adds them last, and meanwhile plans their readers.
+pub(crate) fn may_restore(ctx: &QueryContext) -> bool {
+    ctx.snapshot.catalog.schemas.contains_key(MARKER) || !ctx.settings.is_on("check_function_bodies")
 }
 
 fn is_metrics(plan: &LogicalPlan) -> bool {
@@ -61,23 +69,40 @@ fn is_metrics(plan: &LogicalPlan) -> bool {
     }
 }
 
-/// Whether each row of the other input meets at most one row of input number `side`.
-pub(super) fn matches_once(ctx: &QueryContext, join: &Join, side: usize) -> bool {
-    let lookup = if side == 0 { &join.left } else { &join.right };
-    let conditions = join.filter.iter().flat_map(split_conjunction).filter_map(|condition| match condition {
-        Expr::BinaryExpr(BinaryExpr { left, op: Operator::Eq, right }) => Some((&**left, &**right)),
+/// Whether each row of the other input meets at most one row of input number `side`. `filters` are applied to the join's result.
+pub(super) fn matches_once(join: &Join, side: usize, filters: &[&Expr]) -> bool {
+    let (lookup, other) = if side == 0 { (&join.left, &join.right) } else { (&join.right, &join.left) };
+    let conditions = join.filter.iter().chain(filters.iter().copied()).flat_map(split_conjunction);
+    let comparisons = conditions.filter_map(|condition| match condition {
+        Expr::BinaryExpr(BinaryExpr { left, op, right }) => Some((&**left, *op, &**right)),
         _ => None,
     });
-    let pairs = conditions.chain(join.on.iter().map(|(left, right)| (left, right)));
-    let is_independent = |value: &Expr| {
-        !value.is_volatile()
+    let pairs = comparisons.chain(join.on.iter().map(|(left, right)| (left, Operator::Eq, right)));
+    let (mut keys, mut matches_null) = (BTreeSet::new(), false);
+    for (key, op, value) in pairs.flat_map(|(left, op, right)| [(left, op, right), (right, op, left)]) {
+        let is_given = !value.is_volatile()
             && !has_subquery(value).unwrap_or(true)
-            && !value.column_refs().iter().any(|column| lookup.schema().has_column(column))
-    };
-    let fixed =
-        pairs.flat_map(|(left, right)| [(left, right), (right, left)]).filter(|(_, value)| is_independent(value));
-    let keys = fixed.filter_map(|(key, _)| find_key_column(key, lookup.schema()));
-    is_unique(ctx, lookup, &keys.filter_map(|key| lookup.schema().maybe_index_of_column(key)).collect())
+            && value.column_refs().iter().all(|column| other.schema().has_column(column));
+        let position = find_key_column(key, lookup.schema()).and_then(|key| lookup.schema().maybe_index_of_column(key));
+        if let Some(position) =
+            position.filter(|_| is_given && matches!(op, Operator::Eq | Operator::IsNotDistinctFrom))
+            && let Ok((_, value)) = value.to_field(other.schema())
+            && keeps_distinct(&SqlType::of_field(lookup.schema().field(position)), &SqlType::of_field(&value))
+        {
+            keys.insert(position);
+            matches_null |= op != Operator::Eq;
+        }
+    }
+    is_unique(lookup, &keys, matches_null)
+}
+
+/// Whether different keys stay different when they are converted for a comparison with a value.
+fn keeps_distinct(key: &SqlType, value: &SqlType) -> bool {
+    use SqlType::{BigInt, Char, Double, Integer, Numeric, Real, Timestamp, TimestampTz, Varchar};
+    !matches!(
+        (key.base(), value.base()),
+        (Integer, Real) | (BigInt | Numeric(_), Real | Double) | (Varchar(_), Char(_)) | (Timestamp, TimestampTz)
+    )
 }
 
 /// The column that an operand compares. The planner converts numbers to a common form, in which they stay distinct.
@@ -99,50 +124,47 @@ pub(super) fn replace_inputs(join: &Join, left: Arc<LogicalPlan>, right: Arc<Log
     Join::try_new(left, right, on, filter, join_type, join_constraint, null_equality, null_aware).map(LogicalPlan::Join)
 }
 
-/// Whether no two rows of a plan are equal in the columns at these positions.
-fn is_unique(ctx: &QueryContext, plan: &LogicalPlan, columns: &BTreeSet<usize>) -> bool {
+/// Whether no two rows of a plan are equal in the columns at these positions. With `matches_null`, two NULLs are equal.
+fn is_unique(plan: &LogicalPlan, columns: &BTreeSet<usize>, matches_null: bool) -> bool {
     let has_first = |count: usize| (0..count).all(|position| columns.contains(&position));
     match plan {
         _ if plan.max_rows().is_some_and(|count| count <= 1) => true,
-        LogicalPlan::TableScan(scan) => has_key(ctx, scan, columns),
+        LogicalPlan::TableScan(scan) => has_key(scan, columns, matches_null),
         LogicalPlan::Projection(node) => {
             let read = columns.iter().filter_map(|position| find_column(&node.expr[*position]));
-            is_unique(
-                ctx,
-                &node.input,
-                &read.filter_map(|column| node.input.schema().maybe_index_of_column(column)).collect(),
-            )
+            let positions = read.filter_map(|column| node.input.schema().maybe_index_of_column(column)).collect();
+            is_unique(&node.input, &positions, matches_null)
         }
         LogicalPlan::Aggregate(node) => {
             !node.group_expr.iter().any(|key| matches!(key, Expr::GroupingSet(_))) && has_first(node.group_expr.len())
         }
         LogicalPlan::Distinct(Distinct::All(input)) => has_first(input.schema().fields().len()),
-        LogicalPlan::Distinct(Distinct::On(node)) => node.on_expr.iter().all(|key| {
-            columns.iter().any(|position| {
-                find_column(key).is_some_and(|key| find_column(&node.select_expr[*position]) == Some(key))
-            })
-        }),
-        LogicalPlan::Filter(_) | LogicalPlan::Sort(_) | LogicalPlan::Limit(_) | LogicalPlan::SubqueryAlias(_) => {
-            is_unique(ctx, plan.inputs()[0], columns)
+        LogicalPlan::Distinct(Distinct::On(node)) => {
+            let selected = Vec::from_iter(columns.iter().map(|position| node.select_expr[*position].clone().unalias()));
+            list_distinct_keys(node).into_iter().all(|key| selected.contains(&key.clone().unalias()))
         }
-        _ => Barrier::of(plan).is_some_and(|barrier| is_unique(ctx, barrier.input(), columns)),
+        LogicalPlan::Filter(_) | LogicalPlan::Sort(_) | LogicalPlan::Limit(_) | LogicalPlan::SubqueryAlias(_) => {
+            is_unique(plan.inputs()[0], columns, matches_null)
+        }
+        _ => Barrier::of(plan).is_some_and(|barrier| is_unique(barrier.input(), columns, matches_null)),
     }
 }
 
-fn has_key(ctx: &QueryContext, scan: &TableScan, columns: &BTreeSet<usize>) -> bool {
+/// Beside ORDER BY, the node has a mark that says how many of the sort keys behind it are those of DISTINCT ON.
+fn list_distinct_keys(node: &DistinctOn) -> Vec<&Expr> {
+    let mark = node.on_expr.first().and_then(|mark| mark.as_literal()?.try_as_str()??.strip_prefix(KEYS)?.parse().ok());
+    match mark {
+        Some(count) => node.sort_expr.iter().flatten().skip(1).take(count).map(|sort| &sort.expr).collect(),
+        None => node.on_expr.iter().collect(),
+    }
+}
+
+fn has_key(scan: &TableScan, columns: &BTreeSet<usize>, matches_null: bool) -> bool {
     let Some((table, masked)) = find_stored_table(scan) else { return false };
     let names = columns.iter().map(|position| scan.projected_schema.field(*position).name());
-    let fixed = Vec::from_iter(names.filter_map(|name| table.column(name)).map(|column| column.id));
-    let is_fixed =
-        |part: &IndexColumn| matches!(&part.key, IndexKey::Column(id) if fixed.contains(id) && !masked.contains(id));
-    let mut keys = table.indexes.iter().filter(|index| index.unique && index.predicate.is_none());
-    if keys.any(|key| key.columns.iter().all(is_fixed)) {
-        return true;
-    }
-    // A dump creates metrics and their readers while the tables are empty, and adds the keys last.
-    ctx.mark_uncacheable();
-    let rows = ctx.snapshot.tables.get(&ctx.snapshot.catalog.find_root(table.id)).map(|stored| stored.rows());
-    let is_restoring =
-        ctx.snapshot.catalog.schemas.contains_key(MARKER) || !ctx.settings.is_on("check_function_bodies");
-    is_restoring && rows == Some(0)
+    let usable = names.filter_map(|name| table.column(name)).filter(|column| column.not_null || !matches_null);
+    let fixed = Vec::from_iter(usable.map(|column| column.id).filter(|id| !masked.contains(id)));
+    let is_fixed = |part: &IndexColumn| matches!(&part.key, IndexKey::Column(id) if fixed.contains(id));
+    let mut keys = table.indexes.iter().filter(|index| index.unique && !index.deferrable && index.predicate.is_none());
+    keys.any(|key| key.columns.iter().all(is_fixed))
 }

@@ -1,15 +1,17 @@
-//! Replaces the scans of metrics in a plan, in three steps:
+//! Replaces the scans of metrics in a plan, in these steps:
 //!
 //! 1. An aggregate node with calls of `measure` gets the aggregates of those measures in their place. The scan becomes the rows
 //!    of the tables, with hidden columns for the aggregates to read (`blueprint`), and these are carried up to it (`path`). Names
 //!    are resolved by then, so no query can read a hidden column.
-//! 2. A select list that names a measure without `measure` is grouped by its other items, and then treated as in 1.
-//! 3. Any other scan is asked only for dimensions, and becomes the rows of the tables.
+//! 2. Any other scan below an aggregate or window node becomes the rows of the tables too. Its measures have no values, since
+//!    they would be added up.
+//! 3. Elsewhere, a select list that names a measure without `measure` is grouped by its other items, and then treated as in 1.
 
 mod blueprint;
 mod keys;
 mod path;
 mod prune;
+mod trap;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -28,7 +30,7 @@ use sightline_types::error::{Error, SqlState};
 use sightline_types::sql_type::SqlType;
 
 pub(crate) use self::blueprint::Blueprint;
-pub(crate) use self::keys::MULTIPLIES_ROWS;
+pub(crate) use self::keys::may_restore;
 use self::path::{MeasurePath, check_unread};
 use crate::function;
 
@@ -45,17 +47,43 @@ pub(crate) fn expand_metrics(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> Resu
         other => Ok(Transformed::no(other)),
     })?;
     let plan = plan.data.transform_up_nested(|node| match node {
+        LogicalPlan::Aggregate(_) | LogicalPlan::Window(_) => node.transform_down(|below| {
+            check_unread(ctx, &below)?;
+            expand_scan(ctx, below, mentions)
+        }),
+        other => check_sort_keys(ctx, &other).map(|()| Transformed::no(other)),
+    })?;
+    let plan = plan.data.transform_up_nested(|node| match node {
         LogicalPlan::Projection(list) if !is_using_projection(&list) => group_projection(ctx, list, mentions),
         other => check_unread(ctx, &other).map(|()| Transformed::no(other)),
     })?;
-    let plan = plan.data.transform_up_nested(|node| match &node {
-        LogicalPlan::TableScan(scan) if let Some(source) = MetricsSource::of(scan) => {
-            let blueprint = Blueprint::plan(ctx, source).map_err(to_datafusion)?;
-            blueprint.build_rows(ctx, source, scan, mentions, Vec::new()).map(Transformed::yes)
-        }
-        _ => Ok(Transformed::no(node)),
-    })?;
-    Ok(plan.data)
+    Ok(plan.data.transform_up_nested(|node| expand_scan(ctx, node, mentions))?.data)
+}
+
+/// Replaces a scan of metrics that is asked only for dimensions.
+fn expand_scan(
+    ctx: &Arc<QueryContext>,
+    node: LogicalPlan,
+    mentions: &HashSet<String>,
+) -> Result<Transformed<LogicalPlan>> {
+    let LogicalPlan::TableScan(scan) = &node else { return Ok(Transformed::no(node)) };
+    let Some(source) = MetricsSource::of(scan) else { return Ok(Transformed::no(node)) };
+    let rows =
+        Blueprint::plan(ctx, source).map_err(to_datafusion)?.build_rows(ctx, source, scan, mentions, Vec::new())?;
+    Ok(Transformed::new(rows, true, TreeNodeRecursion::Jump))
+}
+
+/// The SQL planner adds the columns that only ORDER BY names to the select list, where they would split its groups.
+fn check_sort_keys(ctx: &QueryContext, node: &LogicalPlan) -> Result<()> {
+    let LogicalPlan::Projection(shown) = node else { return Ok(()) };
+    let LogicalPlan::Sort(sort) = shown.input.as_ref() else { return Ok(()) };
+    let LogicalPlan::Projection(list) = sort.input.as_ref() else { return Ok(()) };
+    let counts = list.expr.iter().map(|item| Ok(path::list_measures(ctx, item, &list.input)?.len()));
+    let counts = counts.collect::<Result<Vec<_>>>()?;
+    let added = (shown.expr.len()..counts.len()).find(|position| counts[*position] == 0);
+    let Some(position) = added.filter(|_| counts.iter().any(|count| *count > 0)) else { return Ok(()) };
+    let message = format!("column \"{}\" must be selected to sort measures by it", list.schema.field(position).name());
+    Err(to_datafusion(Error::new(SqlState::GROUPING_ERROR, message)))
 }
 
 /// Stops at a scan of metrics or a call of `measure`.

@@ -14,7 +14,8 @@ use sightline_types::privileges::denied;
 use sightline_types::sql_type::SqlType;
 
 use super::blueprint::name_argument;
-use super::keys::{MULTIPLIES_ROWS, matches_once, replace_inputs};
+use super::keys::{MULTIPLIES_ROWS, matches_once, may_restore, replace_inputs};
+use super::trap::refuse_rows;
 use crate::definition::Metrics;
 
 /// The way from a plan down to one measure.
@@ -79,7 +80,7 @@ impl<'a> MeasurePath<'a> {
     fn refuse_join(&self) -> Error {
         let message = format!("a join could change the number of rows of metrics \"{}\"", self.source.view.name);
         Error::new(MULTIPLIES_ROWS, message)
-            .detail("Beside measures, a query can only look up rows of other tables by a unique key.")
+            .detail("Beside measures, a query can only look up rows by a unique key, and not with the metrics on the NULL side of an outer join.")
             .hint("Compute MEASURE() in a subquery, and join its result.")
     }
 
@@ -91,45 +92,46 @@ impl<'a> MeasurePath<'a> {
         rows: LogicalPlan,
         count: usize,
     ) -> Result<LogicalPlan> {
-        let mut nodes = vec![plan];
-        for turn in &self.turns {
-            nodes.extend(nodes.last().map(|node| node.inputs()[*turn]));
+        // Each node, with the conditions of a WHERE right above it.
+        let mut nodes = vec![(plan, Vec::new())];
+        for (depth, turn) in self.turns.iter().enumerate() {
+            let filters = match &nodes[depth] {
+                (LogicalPlan::Filter(filter), _) => vec![&filter.predicate],
+                (LogicalPlan::Join(_), filters) => filters.clone(),
+                _ => Vec::new(),
+            };
+            nodes.push((nodes[depth].0.inputs()[*turn], filters));
         }
-        nodes.into_iter().zip(&self.turns).rev().try_fold(rows, |input, (node, turn)| {
+        nodes.into_iter().zip(&self.turns).rev().try_fold(rows, |input, ((node, filters), turn)| {
             check_unread(ctx, node)?;
-            self.rebuild_node(ctx, node, *turn, Arc::new(input), count)
+            let rebuilt = rebuild_node(node, *turn, Arc::new(input), count)?;
+            let LogicalPlan::Join(join) = node else { return Ok(rebuilt) };
+            // On the other side of an outer join, a row of NULLs would be counted.
+            let kept = if *turn == 0 { JoinType::Left } else { JoinType::Right };
+            match [JoinType::Inner, kept].contains(&join.join_type) && matches_once(join, 1 - turn, &filters) {
+                true => Ok(rebuilt),
+                false if may_restore(ctx) => refuse_rows(Arc::new(rebuilt), self.refuse_join()),
+                false => Err(to_datafusion(self.refuse_join())),
+            }
         })
     }
+}
 
-    fn rebuild_node(
-        &self,
-        ctx: &QueryContext,
-        node: &LogicalPlan,
-        turn: usize,
-        input: Arc<LogicalPlan>,
-        count: usize,
-    ) -> Result<LogicalPlan> {
-        match node {
-            LogicalPlan::Projection(node) => {
-                let find = |n| input.schema().qualified_field_with_unqualified_name(&name_argument(n)).map(Expr::from);
-                let items = node.expr.iter().cloned().map(Ok).chain((0..count).map(find)).collect::<Result<_>>()?;
-                Projection::try_new(items, input).map(LogicalPlan::Projection)
-            }
-            LogicalPlan::SubqueryAlias(node) => {
-                SubqueryAlias::try_new(input, node.alias.clone()).map(LogicalPlan::SubqueryAlias)
-            }
-            LogicalPlan::Window(node) => Window::try_new(node.window_expr.clone(), input).map(LogicalPlan::Window),
-            LogicalPlan::Join(join) => {
-                // On the other side of an outer join, a row of NULLs would be counted.
-                let kept = if turn == 0 { JoinType::Left } else { JoinType::Right };
-                if ![JoinType::Inner, kept].contains(&join.join_type) || !matches_once(ctx, join, 1 - turn) {
-                    return Err(to_datafusion(self.refuse_join()));
-                }
-                let (left, right) = if turn == 0 { (input, join.right.clone()) } else { (join.left.clone(), input) };
-                replace_inputs(join, left, right)
-            }
-            _ => node.with_new_exprs(node.expressions(), vec![Arc::unwrap_or_clone(input)]),
+/// The node over a new input number `turn`, whose last `count` columns it passes on.
+fn rebuild_node(node: &LogicalPlan, turn: usize, input: Arc<LogicalPlan>, count: usize) -> Result<LogicalPlan> {
+    match node {
+        LogicalPlan::Projection(node) => {
+            let find = |n| input.schema().qualified_field_with_unqualified_name(&name_argument(n)).map(Expr::from);
+            let items = node.expr.iter().cloned().map(Ok).chain((0..count).map(find)).collect::<Result<_>>()?;
+            Projection::try_new(items, input).map(LogicalPlan::Projection)
         }
+        LogicalPlan::SubqueryAlias(node) => {
+            SubqueryAlias::try_new(input, node.alias.clone()).map(LogicalPlan::SubqueryAlias)
+        }
+        LogicalPlan::Window(node) => Window::try_new(node.window_expr.clone(), input).map(LogicalPlan::Window),
+        LogicalPlan::Join(join) if turn == 0 => replace_inputs(join, input, join.right.clone()),
+        LogicalPlan::Join(join) => replace_inputs(join, join.left.clone(), input),
+        _ => node.with_new_exprs(node.expressions(), vec![Arc::unwrap_or_clone(input)]),
     }
 }
 
@@ -163,12 +165,13 @@ pub(super) fn check_expression(ctx: &QueryContext, expr: &Expr, input: &LogicalP
     list_measures(ctx, expr, input)?.first().map_or(Ok(()), |(_, path)| Err(to_datafusion(refuse_use(path.name()))))
 }
 
-/// Refuses a node that does more with a measure than to pass it on.
+/// Refuses a node that reads a measure. An item of a select list fails only if it is needed, and so not before it runs.
 pub(super) fn check_unread(ctx: &QueryContext, node: &LogicalPlan) -> Result<()> {
+    if matches!(node, LogicalPlan::Projection(_)) {
+        return Ok(());
+    }
     let checked = node.apply_expressions(|expr| {
-        if !matches!(node, LogicalPlan::Projection(_)) || find_column(expr).is_none() {
-            node.inputs().into_iter().try_for_each(|input| check_expression(ctx, expr, input))?;
-        }
+        node.inputs().into_iter().try_for_each(|input| check_expression(ctx, expr, input))?;
         Ok(TreeNodeRecursion::Continue)
     });
     checked.map(drop)
