@@ -30,6 +30,7 @@ pub fn register(registry: &mut Registry) {
     registry.add(BeforeDrop(alert::incidents::close_dropped));
     registry.add(BeforeTenantDrop(|ctx, tenant| Box::pin(alert::incidents::close_tenant(ctx, tenant))));
     registry.add(AfterCatalogChange(stale_names::warn_of_stale_names));
+    alert::backtest::register(registry);
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
     registry.add(NodeState::new(|_| Ok(alert::figure::Traces::default())));
 }

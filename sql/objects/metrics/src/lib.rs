@@ -6,6 +6,7 @@
 
 mod definition;
 mod expand;
+mod explain;
 mod formula;
 mod function;
 mod statement;
@@ -18,7 +19,7 @@ use sightline_plan::metrics::MetricsPass;
 use sightline_session::hooks::{FeatureStatements, RelationChangeCheck};
 use sightline_syntax::parser::feature::metrics::{ChangeMetrics, CreateMetrics};
 
-/// Registers the statements, `measure` and the views of `sys`.
+/// Registers the statements, `measure`, `explain_change` and the views of `sys`.
 pub fn register(registry: &mut Registry) {
     registry.add(FeatureStatements {
         handles: |given| given.downcast::<CreateMetrics>().is_some() || given.downcast::<ChangeMetrics>().is_some(),
@@ -29,5 +30,6 @@ pub fn register(registry: &mut Registry) {
     registry.add(RelationChangeCheck(statement::check_keys));
     registry.add(DumpViewStatements(written::list_dumped_statements));
     registry.add(function::declare_measure());
+    explain::register(registry);
     system::register(registry);
 }

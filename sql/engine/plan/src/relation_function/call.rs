@@ -314,6 +314,25 @@ impl<'a> RelationCall<'a> {
         let inputs = std::iter::once(input).chain(side_inputs).map(Input::project).collect::<Result<_>>()?;
         plan_processor(self.ctx, self.name(), inputs, settings, feed, Box::new(processor))
     }
+
+    /// Plans a computation whose input is one row with these arguments, so they can be parameters and subqueries. One that the
+    /// call omits is NULL.
+    ///
+    /// # Errors
+    /// Those of [`setting`](Self::setting) and [`process`](Self::process).
+    pub fn process_arguments(
+        &mut self,
+        arguments: &[(&str, SqlType)],
+        processor: impl Processor,
+    ) -> Result<LogicalPlan> {
+        let mut columns = Vec::new();
+        for (name, ty) in arguments {
+            let omitted = || cast_to(Expr::Literal(ScalarValue::Null, None), ty);
+            columns.push((*name, self.setting(name, ty)?.unwrap_or_else(omitted)));
+        }
+        let input = Input::new(LogicalPlanBuilder::empty(true).build().map_err(from_datafusion)?, columns);
+        self.process(input, Vec::new(), Vec::new(), Feed::Batches { parallel: false }, processor)
+    }
 }
 
 fn contains(expr: &Expr, test: impl Fn(&Expr) -> bool) -> Result<bool> {

@@ -6,14 +6,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arrow::array::{ArrayRef, RecordBatch};
-use arrow::datatypes::{Field, Schema, SchemaRef};
+use arrow::datatypes::{Field, FieldRef, Schema, SchemaRef};
 use datafusion::common::{DataFusionError, ScalarValue};
 use datafusion::execution::memory_pool::MemoryReservation;
 use sightline_context::answer::Notice;
+use sightline_context::catalog::rows::{Value, array};
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_functions::numeric::cast_array;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
 use sightline_types::zone::Zone;
 
 use crate::memory::used_bytes;
@@ -105,6 +107,17 @@ impl Run {
         self.output_memory.try_grow(used_bytes(&batch)).map_err(from_datafusion)?;
         self.output.push(batch);
         Ok(())
+    }
+
+    /// As [`emit`](Self::emit), for rows of values.
+    ///
+    /// # Errors
+    /// 53200.
+    pub fn emit_rows(&mut self, rows: &[Vec<Value>]) -> Result<()> {
+        let build = |(n, field): (usize, &FieldRef)| {
+            array(&SqlType::of_field(field), &Vec::from_iter(rows.iter().map(|row| row[n].clone())))
+        };
+        self.emit(self.output_schema.fields().iter().enumerate().map(build).collect::<Result<_>>()?)
     }
 
     /// Fails once nobody waits for the result. It is cheap enough for inner loops.

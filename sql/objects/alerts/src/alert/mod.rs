@@ -7,6 +7,7 @@
 //! 4. The new status, its history and the notifications commit in one transaction with the end of the run.
 
 mod advance;
+pub(crate) mod backtest;
 pub mod erasure;
 pub(crate) mod figure;
 pub(crate) mod incidents;
@@ -128,21 +129,16 @@ pub(crate) fn evaluate(
     observed.iter().for_each(|observed| figure::remember(ctx, alert, observed, t));
     ops.extend(route::route(ctx, alert, &mut transitions, t)?);
 
-    let left = transitions.into_iter().filter(|x| x.instance.phase.state != State::Ok);
-    let mut instances = left.map(|x| (x.fingerprint, x.instance)).collect::<BTreeMap<_, _>>();
-    if observed.is_ok() {
-        bound(alert, &mut instances)?;
-    }
+    let next = before.build_next(alert, observed.ok(), transitions, t)?;
+    let instances = &next.instances;
     let recheck = (observed.is_err() || instances.values().any(|i| i.owed)).then_some(t + RECHECK_US);
     // A deadline that has passed without effect must not cause a busy loop.
     let deadline = |i: &Instance| i.phase.deadline(&rule).map(|at| if at > t { at } else { t + RECHECK_US });
     let forgetting = instances.iter().filter_map(|(fingerprint, i)| advance::forget_at(alert, fingerprint, i));
     let wake_at = instances.values().filter_map(deadline).chain(recheck).chain(forgetting.filter(|at| *at > t)).min();
-    let expected = before.expect_keys(alert, observed.ok());
-    if !instances.is_empty() || !before.instances.is_empty() || expected != before.expected {
+    if !instances.is_empty() || !before.instances.is_empty() || next.expected != before.expected {
         let due = Times::of(&alert.def.trigger)?.after(t).or(wake_at);
-        let key = observed.map_or(before.key, |observed| observed.key.clone());
-        ops.push(put_state(&ctx.snapshot, alert.def.id, &AlertStatus { at: t, due, key, instances, expected }));
+        ops.push(put_state(&ctx.snapshot, alert.def.id, &AlertStatus { due, ..next }));
     }
     Ok(Evaluated { ops, wake_at, fired, events })
 }
@@ -200,6 +196,23 @@ impl AlertStatus {
     /// Loads the status of an alert from the statement's snapshot.
     pub(crate) fn of(ctx: &QueryContext, alert: &Object) -> Result<AlertStatus> {
         Ok(state(&ctx.snapshot, alert.def.id)?.unwrap_or_default())
+    }
+
+    /// The status after an evaluation at `t`, without a due time. `observed` is none if its query failed.
+    fn build_next(
+        &self,
+        alert: &Object,
+        observed: Option<&Observed>,
+        transitions: Vec<Transition>,
+        t: i64,
+    ) -> Result<AlertStatus> {
+        let left = transitions.into_iter().filter(|x| x.instance.phase.state != State::Ok);
+        let mut instances = left.map(|x| (x.fingerprint, x.instance)).collect::<BTreeMap<_, _>>();
+        if observed.is_some() {
+            bound(alert, &mut instances)?;
+        }
+        let key = observed.map_or(&self.key, |observed| &observed.key).clone();
+        Ok(AlertStatus { at: t, due: None, key, instances, expected: self.expect_keys(alert, observed) })
     }
 
     /// The time of the next evaluation. It is monotonic, even if a manual run has overtaken a scheduled one.

@@ -25,6 +25,13 @@ pub(super) struct News<'a> {
     pub(super) suppressed_by: Option<String>,
 }
 
+impl News<'_> {
+    /// An incident that was opened at a `stateful` receiver must be closed there, whatever suppresses it.
+    fn find_suppressor(&self, stateful: bool) -> Option<&String> {
+        self.suppressed_by.as_ref().filter(|_| !(stateful && self.event == Event::Resolved && self.of.instance.told))
+    }
+}
+
 /// Queues notifications, records the suppressed ones, and marks both in the instances.
 pub(super) fn route(
     ctx: &Arc<QueryContext>,
@@ -33,7 +40,7 @@ pub(super) fn route(
     t: i64,
 ) -> Result<Vec<Op>> {
     let Some(routes) = &alert.clauses.notify else { return Ok(Vec::new()) };
-    let news = news(ctx, alert, transitions, t)?;
+    let news = news(transitions, t, || Suppressors::of(ctx, alert))?;
     let mut ops = Vec::new();
     for (number, route) in routes.iter().enumerate().filter(|_| !news.is_empty()) {
         let mut outbox = Outbox::of(&ctx.snapshot, route.channel.oid)?;
@@ -65,10 +72,8 @@ pub(super) fn build_notifications(
     let wait_us = wait.as_deref().map_or(Ok(0), parse_duration_us)?;
     let of_schedule = alert.def.kind == ObjectKind::Schedule;
     let mut grouped = BTreeMap::new();
-    for News { of, event, suppressed_by } in news.iter().filter(|news| takes(route, news, of_schedule)) {
-        let resolved = *event == Event::Resolved;
-        // An incident that was opened at the receiver must be closed there.
-        let suppressed_by = suppressed_by.as_ref().filter(|_| !(stateful && resolved && of.instance.told));
+    for item @ News { of, event, .. } in news.iter().filter(|news| takes(route, news, of_schedule)) {
+        let (resolved, suppressed_by) = (*event == Event::Resolved, item.find_suppressor(stateful));
         let group = by
             .iter()
             .filter_map(|name| Some((name.clone(), of.instance.labels.get(name)?.clone())))
@@ -109,17 +114,37 @@ pub(super) fn build_notifications(
     Ok(grouped.into_values().collect())
 }
 
-fn news<'a>(
+/// For a backtest: the names of the channels that would have been told of each instance, by fingerprint. Marks the instances as
+/// [`route`] does.
+pub(super) fn list_past_channels(
     ctx: &Arc<QueryContext>,
     alert: &Object,
+    transitions: &mut [Transition],
+    t: i64,
+) -> Result<BTreeMap<String, Vec<String>>> {
+    let mut channels = BTreeMap::<_, Vec<_>>::new();
+    let Some(routes) = &alert.clauses.notify else { return Ok(channels) };
+    let news = news(transitions, t, || Suppressors::of_silences(ctx, alert, |silence| silence.held_at(t)))?;
+    for route in routes.iter().filter(|_| !news.is_empty()) {
+        let channel = Object::by_oid(&ctx.snapshot.catalog, route.channel.oid)?;
+        let stateful = channel.says("stateful", "true");
+        for sent in news.iter().filter(|news| takes(route, news, false) && news.find_suppressor(stateful).is_none()) {
+            channels.entry(sent.of.fingerprint.clone()).or_default().push(channel.def.name.clone());
+        }
+    }
+    Ok(channels)
+}
+
+fn news<'a, 'b>(
     transitions: &'a mut [Transition],
     t: i64,
+    find_suppressors: impl FnOnce() -> Result<Suppressors<'b>>,
 ) -> Result<Vec<News<'a>>> {
     let mut eventful = transitions.iter_mut().filter(|x| x.event.is_some() || x.instance.owed).peekable();
     if eventful.peek().is_none() {
         return Ok(Vec::new());
     }
-    let suppressors = Suppressors::of(ctx, alert)?;
+    let suppressors = find_suppressors()?;
     let mut news = Vec::new();
     for of in eventful {
         let instance = &mut of.instance;

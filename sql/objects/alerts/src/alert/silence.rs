@@ -53,6 +53,11 @@ impl Silence {
         self.ends_at.is_some_and(|end| end <= t)
     }
 
+    /// Whether it was in force at a past time.
+    pub(super) fn held_at(&self, t: i64) -> Result<bool> {
+        Ok(self.starts_at <= t && self.holds(t)?)
+    }
+
     fn holds(&self, t: i64) -> Result<bool> {
         let Some((length_us, expression, zone)) = self.recurs.clone() else { return Ok(!self.has_ended(t)) };
         let began = Times::of(&Trigger::Cron { expression, zone })?.after(t.saturating_sub(length_us));
@@ -161,16 +166,26 @@ impl<'a> Suppressors<'a> {
         alert.clauses.inhibited.is_some() || silenced(alert.def.id) || silenced(ALL)
     }
 
-    pub(crate) fn of(ctx: &'a Arc<QueryContext>, alert: &Object) -> Result<Suppressors<'a>> {
-        let now_us = ctx.database.engine.clock().now_us();
+    /// The silences that pass a test, without any inhibition.
+    pub(super) fn of_silences(
+        ctx: &'a Arc<QueryContext>,
+        alert: &Object,
+        holds: impl Fn(&Silence) -> Result<bool>,
+    ) -> Result<Suppressors<'a>> {
         let mut silences = Vec::new();
         for (key, silence) in
             [Silence::all_of(&ctx.snapshot, alert.def.id)?, Silence::all_of(&ctx.snapshot, ALL)?].concat()
         {
-            if silence.holds(now_us)? {
+            if holds(&silence)? {
                 silences.push((key.name.as_str(), Matcher::new(silence.predicate.as_deref())?));
             }
         }
+        Ok(Suppressors { ctx, silences, firing: Vec::new(), equal: Vec::new() })
+    }
+
+    pub(crate) fn of(ctx: &'a Arc<QueryContext>, alert: &Object) -> Result<Suppressors<'a>> {
+        let now_us = ctx.database.engine.clock().now_us();
+        let silenced = Suppressors::of_silences(ctx, alert, |silence| silence.holds(now_us))?;
         let (by, equal) = alert.clauses.inhibited.clone().unwrap_or_default();
         let mut firing = Vec::new();
         for other in by {
@@ -180,7 +195,7 @@ impl<'a> Suppressors<'a> {
                 instances.filter(|i| i.phase.fires() && !i.informs).map(|i| (other.def.name.clone(), i.labels)),
             );
         }
-        Ok(Suppressors { ctx, silences, firing, equal })
+        Ok(Suppressors { firing, equal, ..silenced })
     }
 
     /// What suppresses an instance with these labels: `silence <id>` or `alert <name>`.

@@ -17,13 +17,13 @@ use std::ops::Range;
 
 use arrow::array::RecordBatch;
 use arrow::datatypes::{Field, Schema};
-use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, lit};
+use datafusion::logical_expr::LogicalPlan;
 use datafusion::scalar::ScalarValue;
 use sightline_context::catalog::rows::{Value, array};
 use sightline_context::error::from_datafusion;
 use sightline_context::registry::Registry;
 use sightline_functions::numeric::cast_array;
-use sightline_plan::relation_function::{Feed, Input, Processor, RelationCall, RelationFunction, Run, Worker, cast_to};
+use sightline_plan::relation_function::{Processor, RelationCall, RelationFunction, Run, Worker};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
@@ -88,19 +88,14 @@ fn plan_call(call: &mut RelationCall<'_>) -> Result<LogicalPlan> {
         Some(_) => return Err(build_value_error("version must be 1 or 2")),
     };
     let generator = Generator { dataset, columns: &dataset.columns[..width] };
-    // The arguments are the columns of one input row, so they can be parameters and subqueries.
-    let mut columns = Vec::new();
-    for (name, ty) in [
+    let arguments = [
         ("start", SqlType::TimestampTz),
         ("finish", SqlType::TimestampTz),
         ("rate", SqlType::Double),
         ("seed", SqlType::BigInt),
         ("locale", SqlType::Text),
-    ] {
-        columns.push((name, call.setting(name, &ty)?.unwrap_or_else(|| cast_to(lit(ScalarValue::Null), &ty))));
-    }
-    let input = Input::new(LogicalPlanBuilder::empty(true).build().map_err(from_datafusion)?, columns);
-    call.process(input, Vec::new(), Vec::new(), Feed::Batches { parallel: false }, generator)
+    ];
+    call.process_arguments(&arguments, generator)
 }
 
 #[derive(Clone, Copy, Debug)]
