@@ -1,6 +1,6 @@
 //! One evaluation of an alert.
 //!
-//! 1. `observe` runs the query and classifies each row as true or false.
+//! 1. `observe` runs the query and classifies each row as true or false. For metrics, `why` explains those that start to fire.
 //! 2. `AlertStatus::advance` steps each instance through the [`machine`]. An error, no data, and no data for one key
 //!    are separate *health instances*, so that they affect no other instance.
 //! 3. `route` turns the events into notifications, unless they are silenced or inhibited (`silence`).
@@ -19,6 +19,7 @@ mod run;
 pub(crate) mod schedule;
 pub mod silence;
 pub(crate) mod statement;
+mod why;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -261,7 +261,8 @@ impl Observed {
     }
 }
 
-fn label<'a>(alert: &Object, column: &'a str) -> &'a str {
+/// The name of the label of a key column.
+pub(super) fn label<'a>(alert: &Object, column: &'a str) -> &'a str {
     column.strip_prefix(LABEL).filter(|_| alert.clauses.key.is_none()).unwrap_or(column)
 }
 

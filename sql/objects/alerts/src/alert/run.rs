@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use sightline_context::database::Database;
 use sightline_context::meter::Weight;
@@ -17,6 +17,7 @@ use tracing::info;
 
 use super::evaluate;
 use super::observe::Observed;
+use super::why::add_explanations;
 use crate::command::perform_all;
 
 /// Without a timeout, an alert's query may run for the interval to the next evaluation, up to this many microseconds.
@@ -50,9 +51,11 @@ async fn evaluate_in_time(
     // Use the current definition: incidents may have been closed for a newer definition than the run's.
     let alert = Object::load(ctx.snapshot.catalog.object(work.def.id).unwrap_or(&work.def))?;
     let mut found = None;
-    let tried = tokio::time::timeout(Duration::from_micros(timeout_us.unsigned_abs()), async {
+    let (timeout, started) = (Duration::from_micros(timeout_us.unsigned_abs()), Instant::now());
+    let tried = tokio::time::timeout(timeout, async {
         session.admit_work(Weight::Query).await?;
-        let observed = Observed::of(&ctx, &alert).await?;
+        let mut observed = Observed::of(&ctx, &alert).await?;
+        add_explanations(&ctx, &alert, &mut observed, timeout.saturating_sub(started.elapsed()) / 2).await;
         let evaluated = evaluate(&ctx, &alert, Ok(&observed))?;
         (end.rows, end.wake_at, *events) = (Some(observed.count()), evaluated.wake_at, evaluated.events);
         session.transaction().push(evaluated.ops, 0, None)?;

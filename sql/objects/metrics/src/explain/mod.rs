@@ -151,7 +151,9 @@ impl Explainer {
         let is_time = |ty: &SqlType| matches!(ty.base(), SqlType::Date | SqlType::Timestamp | SqlType::TimestampTz);
         let refused = unreadable(self.scope.caller(), &Relation::View(view.clone()));
         let usable = (1..).zip(dimensions).filter(|(number, (name, ty))| {
-            !is_time(ty) && !filter.contains_key(name) && !refused.contains(&ColumnId(*number))
+            !is_time(ty)
+                && filter.get(name).is_none_or(serde_json::Value::is_array)
+                && !refused.contains(&ColumnId(*number))
         });
         let usable = usable.map(|(_, (name, _))| name.clone()).collect();
         let periods = (2..5).map(|position| ScalarValue::try_from_array(arguments.column(position), 0));

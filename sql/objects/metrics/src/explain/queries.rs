@@ -41,14 +41,13 @@ impl<'a> Comparison<'a> {
         parameters: Vec<ScalarValue>,
         filter: &Map<String, Json>,
     ) -> Comparison<'a> {
-        let (time, lag) = (ident(&view.columns[0].0), "coalesce($3, $2 - $1)");
+        let (time, is_date) = (ident(&view.columns[0].0), *view.columns[0].1.base() == SqlType::Date);
+        // Both periods must hold as many dates.
+        let days = "(($2 - interval '1 microsecond')::date - ($1 - interval '1 microsecond')::date) * interval '1 day'";
+        let lag = format!("coalesce($3, {})", if is_date { days } else { "$2 - $1" });
         let periods =
             [format!("({time} >= $1 - {lag} AND {time} < $2 - {lag})"), format!("({time} >= $1 AND {time} < $2)")];
-        let conditions = filter.iter().map(|(dimension, value)| match value {
-            Json::Null => format!(" AND {} IS NULL", ident(dimension)),
-            Json::String(text) => format!(" AND {} = {}", ident(dimension), literal(text)),
-            other => format!(" AND {} = {}", ident(dimension), literal(&other.to_string())),
-        });
+        let conditions = filter.iter().map(|(dimension, value)| format!(" AND {}", write_condition(dimension, value)));
         let name = qualified_ident(schema_name(&scope.ctx, view.schema.0).unwrap_or_default(), &view.name);
         let source = format!("FROM {name} WHERE ({}){}", periods.join(" OR "), String::from_iter(conditions));
         Comparison { scope, source, measure: measure.clone(), periods, parameters }
@@ -115,6 +114,21 @@ impl<'a> Comparison<'a> {
             }
             Ok(rows)
         }))
+    }
+}
+
+/// An array allows any of its values.
+fn write_condition(dimension: &str, value: &Json) -> String {
+    match value {
+        Json::Null => format!("{} IS NULL", ident(dimension)),
+        Json::String(text) => format!("{} = {}", ident(dimension), literal(text)),
+        Json::Array(values) => {
+            format!(
+                "(false{})",
+                String::from_iter(values.iter().map(|one| format!(" OR {}", write_condition(dimension, one))))
+            )
+        }
+        other => format!("{} = {}", ident(dimension), literal(&other.to_string())),
     }
 }
 
