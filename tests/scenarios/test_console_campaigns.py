@@ -92,11 +92,14 @@ class Campaigns(CampaignsTest):
                        CREATE SEGMENT everyone ON customer AS SELECT id FROM customers;
                        CREATE TABLE bought (id bigint); SET TIME ZONE 'America/New_York'""")
         self.db.run("""CREATE CAMPAIGN offer FOR SEGMENT everyone MANUAL SEND WINDOW '09:00' TO '20:00'
-                       GOAL id % 2 = 0 AND (id % 10 = 0 OR id IN (SELECT id FROM bought)) WITH (holdout = 0.2)
+                       GOAL id % 2 = 0 AND (id % 10 = 0 OR id IN (SELECT id FROM bought))
+                       WITH (holdout = 0.2, check_interval = '1 second')
                        DO (STEP test SPLIT (50 (STEP a WAIT '1 day'), 50 (STEP b WAIT '2 days')))""")
         self.db.run("SELECT wait_run(run_campaign('offer'))")
         wait_for(lambda: self.db.run("SELECT count(*) FROM sys.campaign_enrolments WHERE step = 'b'") != "0")
         self.db.run("INSERT INTO bought SELECT entity_key::bigint FROM sys.campaign_enrolments WHERE step = 'b'")
+        unchecked = "SELECT count(*) FROM sys.campaign_enrolments WHERE step = 'b' AND entity_key::bigint % 2 = 0"
+        wait_for(lambda: self.db.run(f"{unchecked} AND state <> 'converted'") == "0")
         page = self.open("campaigns/public.offer")
         split = page.get_by_role("region", name="A/B split: test")
         expect(split).to_contain_text(re.compile(r"Variant B converts best, .* above Variant A\..*\(p < 0\.001\)"))
