@@ -135,7 +135,7 @@ fn list_columns(ctx: &QueryContext, relation: &'static Relation, lists_measures:
             ]));
         }
     }
-    relation.of(rows.into_iter())
+    relation.of(rows)
 }
 
 fn define_metrics(ctx: &QueryContext, arguments: &[Value]) -> Result<Value> {
