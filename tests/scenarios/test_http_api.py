@@ -11,6 +11,7 @@ from datetime import UTC, date, datetime
 from decimal import Decimal
 from pathlib import Path
 
+import openpyxl
 import pyarrow.ipc
 import pyarrow.parquet
 from api import Api
@@ -39,6 +40,11 @@ def check_hang_up(api, db):
         connection.close()
         wait_for(lambda sql=sql: not is_running(db, sql))
     assert db.run("SELECT count(*) FROM marks") == "0"
+
+
+def read_workbook(body):
+    names, *rows = openpyxl.load_workbook(io.BytesIO(body)).active.values
+    return [dict(zip(names, row, strict=True)) for row in rows]
 
 
 class Http(ServerTest):
@@ -120,6 +126,7 @@ class Http(ServerTest):
             "text/csv": lambda body: list(csv.DictReader(io.StringIO(body.decode()))),
             "application/vnd.apache.arrow.stream": lambda body: pyarrow.ipc.open_stream(body).read_all().to_pylist(),
             "application/vnd.apache.parquet": lambda body: pyarrow.parquet.read_table(io.BytesIO(body)).to_pylist(),
+            "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet": read_workbook,
         }
         for media_type, read in readers.items():
             for count in (0, 40000 if SOAK else 3000):

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use serde_json::{Value, json};
+use sightline_reports::export_workbook;
 use sightline_sql::answer::{Column, RowStream};
 use sightline_sql::codec::{Cells, Style};
 use sightline_sql::files::{ExportFormat, export};
@@ -36,18 +37,20 @@ pub enum Format {
     Csv,
     Arrow,
     Parquet,
+    Xlsx,
     /// The bytes of the first column, which have this media type.
     Raw(&'static str),
 }
 
 impl Format {
     /// Those that a client can ask for, with their names.
-    pub(crate) const NAMED: [(&str, Format); 5] = [
+    pub(crate) const NAMED: [(&str, Format); 6] = [
         ("json", Format::Json),
         ("ndjson", Format::Ndjson),
         ("csv", Format::Csv),
         ("arrow", Format::Arrow),
         ("parquet", Format::Parquet),
+        ("xlsx", Format::Xlsx),
     ];
 
     pub fn content_type(self) -> &'static str {
@@ -57,6 +60,7 @@ impl Format {
             Format::Csv => "text/csv; charset=utf-8",
             Format::Arrow => "application/vnd.apache.arrow.stream",
             Format::Parquet => "application/vnd.apache.parquet",
+            Format::Xlsx => "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
             Format::Raw(content_type) => content_type,
         }
     }
@@ -242,6 +246,9 @@ pub(crate) fn encode_rows(
         Format::Parquet => {
             let columns = Arc::from(rename_duplicates(columns));
             copy_first_column(export(&*session.context()?, ExportFormat::Parquet, columns, rows)?)
+        }
+        Format::Xlsx => {
+            copy_first_column(export_workbook(&session.context()?, rename_duplicates(columns).into(), rows))
         }
         Format::Raw(_) => copy_first_column(rows),
     })

@@ -18,6 +18,7 @@ use crate::words::Language;
 use crate::write::xlsx::book::Book;
 
 const CHUNK_BYTES: usize = 256 << 10;
+const DEFAULT_SHEET: &str = "Sheet1";
 
 pub(crate) fn encode_workbook(
     ctx: &Arc<QueryContext>,
@@ -26,6 +27,21 @@ pub(crate) fn encode_workbook(
     rows: RowStream,
 ) -> Result<RowStream> {
     let (sheet, has_header) = parse_options(copy)?;
+    Ok(write_workbook(ctx, sheet, has_header, columns, rows))
+}
+
+/// Writes rows to a workbook of one table. The first column of the result has the chunks of the file.
+pub fn export_workbook(ctx: &Arc<QueryContext>, columns: Arc<[Column]>, rows: RowStream) -> RowStream {
+    write_workbook(ctx, DEFAULT_SHEET.to_string(), true, columns, rows)
+}
+
+fn write_workbook(
+    ctx: &Arc<QueryContext>,
+    sheet: String,
+    has_header: bool,
+    columns: Arc<[Column]>,
+    rows: RowStream,
+) -> RowStream {
     let (ctx, (sender, mut receiver)) = (ctx.clone(), channel(2));
     // Reading stops when the client has gone.
     let watcher = sender.clone();
@@ -42,12 +58,12 @@ pub(crate) fn encode_workbook(
         Ok(sink.flush()?)
     });
     let outcome = stream::once(work).try_filter_map(|()| std::future::ready(Ok(None)));
-    Ok(Box::pin(stream::select(stream::poll_fn(move |cx| receiver.poll_recv(cx)), outcome)))
+    Box::pin(stream::select(stream::poll_fn(move |cx| receiver.poll_recv(cx)), outcome))
 }
 
 /// The name of the sheet, and whether it has a header.
 fn parse_options(copy: &Copy) -> Result<(String, bool)> {
-    let (mut sheet, mut has_header) = ("Sheet1".to_string(), true);
+    let (mut sheet, mut has_header) = (DEFAULT_SHEET.to_string(), true);
     for (n, (option, value)) in copy.options.iter().enumerate() {
         if copy.options[..n].iter().any(|(earlier, _)| earlier == option) {
             return Err(Error::new(SqlState::SYNTAX_ERROR, "conflicting or redundant options"));

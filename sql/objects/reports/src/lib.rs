@@ -26,6 +26,7 @@ use sightline_lifecycle::kind::register_kind;
 use sightline_session::hooks::CopyEncoder;
 
 pub use self::address::{Address, download};
+pub use self::copy::export_workbook;
 pub use self::format::{Format, ReportFile};
 
 /// Renders the reports of a mail, and reads them back for each attempt.

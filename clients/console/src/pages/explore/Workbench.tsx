@@ -11,7 +11,7 @@ import { changeHref, navigate, useQueryParam } from "../../router.ts";
 import { Badge, Button, Card, ErrorBox, Menu, type MenuItem, PageLayout, SqlCode, Tabs, copyText, showToast } from "../../ui/index.ts";
 import type { ViewProps } from "./Answer.tsx";
 import { Controls } from "./Controls.tsx";
-import { downloadCsv, downloadWorkbook } from "./export.ts";
+import { downloadAnswer } from "./export.ts";
 import { t } from "./messages.ts";
 import { Picture } from "./Picture.tsx";
 import type { Plan } from "./plan.ts";
@@ -50,8 +50,8 @@ export function Workbench({ plan }: { plan: Plan }): JSX.Element {
     onOpen: (values) => setAt(JSON.stringify(values)),
   };
   const downloads: MenuItem[] = [
-    ...(canCreate ? [{ label: "Excel", onSelect: () => void exporting.run(() => downloadWorkbook(plan)) }] : []),
-    { label: "CSV", onSelect: () => void exporting.run(() => downloadCsv(plan)) },
+    { label: "Excel", onSelect: () => void exporting.run(() => downloadAnswer(plan, "xlsx")) },
+    { label: "CSV", onSelect: () => void exporting.run(() => downloadAnswer(plan, "csv")) },
   ];
   const sql = writeAnswer(plan);
   return (
