@@ -4,8 +4,10 @@ import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
+import { minifySync } from "oxc-minify";
 
 const ENTRY = "src/main.tsx";
+const TARGET = "es2022";
 const output = process.argv[2];
 
 /** @type {(name: string, content: string | Uint8Array) => void} */
@@ -29,15 +31,14 @@ function collectLicenses(inputs) {
 }
 
 /**
- * lang-sql builds its dialects from expressions that esbuild cannot prove pure, so it would keep the keywords of all eight.
- * @type {import("esbuild").Plugin}
+ * A second pass after esbuild's saves another 3%.
+ * @type {(name: string, code: string) => string}
  */
-const dropUnusedDialects = {
-  name: "drop-unused-dialects",
-  setup: ({ onLoad }) => onLoad({ filter: /lang-sql.dist.index\.js$/ }, ({ path }) => (
-    { contents: readFileSync(path, "utf8").replace(/SQLDialect\.define\(\{\n[^]*?\n\}\)/g, "(() => $&)()") }
-  )),
-};
+function minifyScript(name, code) {
+  const result = minifySync(name, code, { module: true, compress: { target: TARGET } });
+  if (result.errors.length > 0) throw new Error(`${name}: ${result.errors[0].message}`);
+  return result.code;
+}
 
 const { metafile, outputFiles } = await build({
   entryPoints: [ENTRY],
@@ -48,11 +49,10 @@ const { metafile, outputFiles } = await build({
   bundle: true,
   splitting: true,
   format: "esm",
-  target: "es2022",
+  target: TARGET,
   charset: "utf8",
   minify: true,
   legalComments: "none",
-  plugins: [dropUnusedDialects],
   metafile: true,
   write: false,
   logLevel: "warning",
@@ -61,8 +61,9 @@ const { metafile, outputFiles } = await build({
 const [script, { cssBundle, imports }] = Object.entries(metafile.outputs).find(([, file]) => file.entryPoint === ENTRY);
 for (const file of outputFiles) {
   const name = `assets/${basename(file.path)}`;
+  if (name.endsWith(".js")) writeFile(name, minifyScript(name, file.text));
   // The entry's style sheet already contains those of all pages.
-  if (!name.endsWith(".css") || name === cssBundle) writeFile(name, file.contents);
+  else if (name === cssBundle) writeFile(name, file.contents);
 }
 
 const preloads = imports.filter((file) => file.kind === "import-statement").map((file) => basename(file.path));

@@ -15,7 +15,7 @@ import { useStore } from "../store.ts";
 import { Button } from "../ui/Button.tsx";
 import { EmptyState, ErrorBox, Spinner, Toasts, WriteNotices } from "../ui/feedback.tsx";
 import { PageLayout } from "../ui/layout.tsx";
-import { LOADERS } from "./loaders.ts";
+import { loadPage } from "./loaders.ts";
 import { LoginDialog, LoginPage } from "./Login.tsx";
 import { Navigation } from "./Navigation.tsx";
 
@@ -27,7 +27,7 @@ function LazyPage({ page }: { page: Page }): JSX.Element {
   const [crash] = useErrorBoundary((error) => console.error(error));
   const Content = loadedPages.get(page);
   useEffect(() => {
-    if (!Content) void loading.run(async () => loadedPages.set(page, (await LOADERS[page.id]()).default));
+    if (!Content) void loading.run(async () => loadedPages.set(page, await loadPage(page.id)));
   }, []);
   // After an upgrade the server no longer has this version's files, and a reload fetches the new ones.
   if (crash || loading.error) {

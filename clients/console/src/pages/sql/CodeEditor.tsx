@@ -15,6 +15,7 @@ import { t } from "./messages.ts";
 import { type Outcome, getSession } from "./session.ts";
 import { findStatementAt, splitStatements } from "./statements.ts";
 import { type Draft, updateDraft } from "./storage.ts";
+import { widenSelection } from "./syntax.ts";
 
 /** By the id of their tab, so that each keeps its cursor and its undo history. */
 export const editorStates = new Map<string, EditorState>();
@@ -41,6 +42,7 @@ function createState({ id, sql }: Draft): EditorState {
     keymap.of([
       { key: "Mod-Enter", run: (view) => runText(view, id, false), shift: (view) => runText(view, id, true) },
       { key: "Tab", run: acceptCompletion },
+      { key: "Mod-i", run: widenSelection },
       ...closeBracketsKeymap,
       ...defaultKeymap,
       ...historyKeymap,

@@ -1,26 +1,24 @@
-// SQL for CodeMirror: keywords, colours and completion.
+// SQL for CodeMirror: colours and completion.
 
 import type { Completion, CompletionContext, CompletionResult } from "@codemirror/autocomplete";
-import { PostgreSQL, SQLDialect, sql } from "@codemirror/lang-sql";
 import { HighlightStyle, syntaxHighlighting } from "@codemirror/language";
 import type { Extension } from "@codemirror/state";
 import { tags } from "@lezer/highlight";
-import { RESERVED_WORDS, quoteIdentifier } from "../../api/quote.ts";
+import { quoteIdentifier } from "../../api/quote.ts";
 import { type Token, tokenize } from "../../api/tokens.ts";
 import type { Catalog, Relation } from "./catalog.ts";
 import { findStatementAt } from "./statements.ts";
+import { KEYWORDS, SQL } from "./syntax.ts";
 
-/** Fewer than PostgreSQL has, so that columns such as `name` and `value` keep their colour and come first in the list. */
-const KEYWORDS = `acknowledge add alert alter asof begin by call campaign cascade channel chart comment commit conflict copy cron
-dashboard delete describe draw drop entity every execute explain facet filter first function index insert key keyed label last
-mapping matched materialized merge model notify nothing nulls over pivot policy probe recursive refresh rename replace report
-reset revoke role rollback row rows savepoint schedule schema secret segment setting severity show temporary tenant truncate
-unpivot update view`.split(/\s+/);
+const TYPES = `bigint bigserial bit bool boolean box bytea char character cidr circle clob date decimal double float float4 float8 inet
+int int2 int4 int8 integer json jsonb large line lseg macaddr macaddr8 money national nchar nclob numeric object pg_lsn point polygon
+precision real serial serial2 serial4 serial8 smallint smallserial text time timestamp timestamptz timetz tsquery tsvector
+txid_snapshot uuid varbit varchar varying xml`.split(/\s+/);
 
-const DIALECT = SQLDialect.define({ ...PostgreSQL.spec, keywords: [...RESERVED_WORDS, ...KEYWORDS].join(" ") });
+const WORDS = [...KEYWORDS, ...TYPES].map((word): Completion => ({ label: word.toUpperCase(), type: "keyword", boost: -1 }));
 
 const COLOURS = HighlightStyle.define([
-  { tag: [tags.keyword, tags.bool, tags.null], class: "sql-keyword" },
+  { tag: tags.keyword, class: "sql-keyword" },
   { tag: tags.string, class: "sql-string" },
   { tag: tags.number, class: "sql-number" },
   { tag: tags.comment, class: "sql-comment" },
@@ -68,6 +66,7 @@ function completeNames({ relations, functions }: Catalog, { state, pos, explicit
       ...listColumns(used),
       ...completeRelations(relations, "public"),
       ...[...new Set(relations.map(({ schema }) => schema))].map((schema) => completeName(schema, "namespace")),
+      ...WORDS,
       ...functions.map((label): Completion => ({ label, type: "function", boost: -2 })),
     ]
     : [...completeRelations(relations, qualifier), ...listColumns(used.filter(([{ name }, alias]) => name === qualifier || alias === qualifier))];
@@ -76,8 +75,8 @@ function completeNames({ relations, functions }: Catalog, { state, pos, explicit
 
 export function createLanguage(catalog: Catalog = { relations: [], functions: [] }): Extension {
   return [
-    sql({ dialect: DIALECT, upperCaseKeywords: true }),
-    DIALECT.language.data.of({ autocomplete: (context: CompletionContext) => completeNames(catalog, context) }),
+    SQL,
+    SQL.data.of({ autocomplete: (context: CompletionContext) => completeNames(catalog, context) }),
     syntaxHighlighting(COLOURS),
   ];
 }
