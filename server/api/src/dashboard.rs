@@ -5,10 +5,13 @@ use std::sync::LazyLock;
 use sightline_sql::chart::PageAssets;
 
 /// Each module follows those that it imports.
-const MODULES: [&str; 7] = [
+const MODULES: [&str; 10] = [
     include_str!("dashboard/dom.js"),
     include_str!("dashboard/address.js"),
+    include_str!("dashboard/filter_values.js"),
+    include_str!("dashboard/filter_fields.js"),
     include_str!("dashboard/controls.js"),
+    include_str!("dashboard/table.js"),
     include_str!("dashboard/panel.js"),
     include_str!("dashboard/feed.js"),
     include_str!("dashboard/board.js"),

@@ -12,9 +12,27 @@ export interface PlotArea {
   spots: Spot[];
 }
 
+/** One page of a chart that is a table. */
+export interface TableData {
+  columns: { name: string; numeric: boolean; pivotable: boolean }[];
+  rows: string[][];
+  /** For each column that has bars, their lengths from -1 to 1. */
+  shares: (number[] | null)[];
+  raw: Values[];
+  offset: number;
+  page_rows: number;
+  total: number;
+  /** The number of a column from 1, negative if descending, or 0. */
+  sort: number;
+  pivot: string | null;
+  pivots: string[];
+}
+
 /** The attribute `data-chart` of a figure. */
 export interface ChartData {
   title?: string;
+  subtitle?: string;
+  table?: TableData;
   panels: PlotArea[];
   series: [string, string][];
   /** The channel of each column. */

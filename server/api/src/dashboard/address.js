@@ -5,6 +5,7 @@
  * @property {string} name
  * @property {string} label
  * @property {string} type
+ * @property {"values" | "range"} [binding] Set for a column filter.
  * @property {string | null} default
  * @property {boolean} fixed The signature does not let the viewer change it.
  * @property {(string | null)[][]} [options] Each is a value and perhaps a label.
@@ -28,8 +29,10 @@
  * @property {boolean} live
  * @property {number} refresh_seconds
  * @property {string[] | null} free Null unless the address is signed.
+ * @property {string | null} logo A data URI.
+ * @property {string | null} accent
  * @property {Control[]} controls
- * @property {{height: number, panels: {share: number, steps: Step[]}[]}[]} rows
+ * @property {{height: number, panels: {share: number, steps?: Step[], html?: string}[]}[]} rows A text tile has `html` instead of `steps`.
  */
 
 const DRILL_PREFIX = "drill.";

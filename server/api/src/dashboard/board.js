@@ -4,6 +4,7 @@ import { readDrill, readValue, removeDrills, writeDrill, writeValues } from "./a
 import { ControlBar } from "./controls.js";
 import { createElement, extractElement } from "./dom.js";
 import { Feed } from "./feed.js";
+import { describeValue, readSelection, writeList } from "./filter_values.js";
 import { Panel } from "./panel.js";
 
 /** @import { Description, Step } from "./address.js" */
@@ -52,11 +53,26 @@ export async function fetchDescription(host, address) {
   return JSON.parse(extractElement(await fetchHtml(host, request), "[data-dashboard]").dataset.dashboard ?? "");
 }
 
+/**
+ * @param {string} html The server has made it from Markdown, and has escaped all other markup.
+ * @param {number} height
+ * @returns {HTMLElement}
+ */
+function createTextTile(html, height) {
+  const tile = createElement("div", { className: "board-card board-text", tabIndex: 0, innerHTML: html });
+  tile.style.height = `${height}px`;
+  // A signed address must not reach the other site.
+  for (const link of tile.querySelectorAll("a")) Object.assign(link, { target: "_blank", rel: "noreferrer" });
+  return tile;
+}
+
 export class Board {
   /** @type {Panel[]} */
   panels = [];
   /** @type {Step[][]} The charts that each panel can show. */
   steps = [];
+  /** @type {HTMLElement[]} */
+  texts = [];
   describedAt = Date.now();
   descriptionTurn = 0;
 
@@ -71,15 +87,14 @@ export class Board {
     this.host = host;
     this.description = description;
     this.address = address;
-    this.controls = new ControlBar(
-      (name, value) => this.setValues(new Map([[name, value]])),
-      () => this.navigate(this.writeInitialAddress()),
-    );
+    this.controls = new ControlBar(this, () => this.navigate(this.writeInitialAddress()));
     this.feed = new Feed(this);
     this.rows = createElement("div", { className: "board-rows" });
     const zone = createElement("span", { className: "board-zone", title: word("Time zone", "时区") }, description.timezone);
     const facts = createElement("div", { className: "board-facts" }, this.feed.status, zone);
-    this.element = createElement("div", { className: "board" }, createElement("div", { className: "board-bar" }, this.controls.element, facts), this.rows);
+    this.logo = createElement("img", { className: "board-logo", alt: word("Logo", "标志") });
+    this.bar = createElement("div", { className: "board-bar" }, this.controls.element, facts);
+    this.element = createElement("div", { className: "board" }, this.bar, this.rows);
     root.append(this.element);
     this.buildRows(figures);
     this.render();
@@ -92,19 +107,30 @@ export class Board {
       this.feed.unsubscribe(panel);
       panel.destroy();
     }
-    [this.panels, this.steps] = [[], []];
+    [this.panels, this.steps, this.texts] = [[], [], []];
     const rows = this.description.rows.map(({ height, panels }) => {
-      const cards = panels.map(({ share, steps }) => {
-        const panel = new Panel(this, this.panels.length, height, figures[this.panels.length]);
-        this.panels.push(panel);
-        this.steps.push(steps);
-        panel.card.style.flexGrow = String(share * 12);
-        return panel.card;
+      const cards = panels.map(({ share, steps, html = "" }) => {
+        const card = steps ? this.addPanel(steps, height, figures[this.panels.length]) : createTextTile(html, height);
+        if (!steps) this.texts.push(card);
+        card.style.flexGrow = String(share * 12);
+        return card;
       });
       const isTiled = height <= TILE_HEIGHT_MAX && panels.length >= TILES_MIN;
       return createElement("div", { className: isTiled ? "board-row board-tiles" : "board-row" }, ...cards);
     });
     this.rows.replaceChildren(...rows);
+  }
+
+  /**
+   * @param {Step[]} steps
+   * @param {number} height
+   * @param {HTMLElement | undefined} figure
+   */
+  addPanel(steps, height, figure) {
+    const panel = new Panel(this, this.panels.length, height, figure);
+    this.panels.push(panel);
+    this.steps.push(steps);
+    return panel.card;
   }
 
   /** @param {URLSearchParams} address */
@@ -117,13 +143,38 @@ export class Board {
   }
 
   render() {
+    this.renderBrand();
     this.controls.render(this.description.controls, this.address, String(this.writeInitialAddress()) !== String(this.address));
     const opened = this.panels.find((panel) => this.isOpened(panel));
+    for (const text of this.texts) text.hidden = !!opened;
     for (const panel of this.panels) {
       panel.card.hidden = !!opened && panel !== opened;
       panel.setState(this.describePanel(panel));
     }
     for (const panel of this.panels) panel.loadIfChanged();
+  }
+
+  renderBrand() {
+    const { logo, accent } = this.description;
+    if (!logo) this.logo.remove();
+    else if (!this.logo.parentNode || this.logo.src !== logo) this.bar.prepend(Object.assign(this.logo, { src: logo }));
+    this.element.classList.toggle("board-branded", !!accent);
+    this.element.style.setProperty("--brand", accent);
+  }
+
+  /** @param {string} name */
+  findControl(name) {
+    return this.description.controls.find((control) => control.name === name);
+  }
+
+  /**
+   * The control with the options that contain a text.
+   * @param {string} name
+   * @param {string} text
+   */
+  async searchOptions(name, text) {
+    const { controls } = await fetchDescription(this.host, new URLSearchParams([...this.address, [`search.${name}`, text]]));
+    return controls.find((control) => control.name === name);
   }
 
   /** @param {number} ageMs */
@@ -166,16 +217,17 @@ export class Board {
     const crumbs = clicks.map((values, depth) => values.map(String).join(", ") || (steps[depth + 1]?.chart ?? ""));
     const root = this.isOpened(panel) ? this.description.title : word("All", "全部");
     const read = (/** @type {[string, string]} */ [name]) => {
-      const control = this.description.controls.find((control) => control.name === name);
-      return control ? readValue(this.address, control) : "";
+      const control = this.findControl(name);
+      return control && readSelection(control, readValue(this.address, control), this.description.timezone);
     };
-    const values = step.click?.action === "SET" ? step.click.arguments.map(read) : [""];
+    const values = step.click?.action === "SET" ? step.click.arguments.map(read) : [undefined];
     // The panel that sets a filter highlights the chosen mark, unless the viewer cannot click.
     const isSource = (/** @type {string} */ name) => step.click?.action === "SET" && step.click.arguments.some(([own]) => own === name);
     const skipped = this.description.controls
-      .filter((control) => readValue(this.address, control) && !step.reads.includes(control.name) && !isSource(control.name))
+      .filter((control) => describeValue(control, readValue(this.address, control)) && !step.reads.includes(control.name) && !isSource(control.name))
       .map(({ label }) => label);
-    return { chart: step.chart, click: step.click, selection: values.every(Boolean) ? values : null, trail: crumbs.length ? [root, ...crumbs] : [], skipped };
+    const selection = values.every((value) => !!value) ? values : null;
+    return { chart: step.chart, click: step.click, selection, trail: crumbs.length ? [root, ...crumbs] : [], skipped };
   }
 
   /** The address without anything that the viewer has chosen. */
@@ -228,10 +280,11 @@ export class Board {
     const names = step.click?.arguments.map(([name]) => name) ?? [];
     const target = step.click?.dashboard;
     if (step.click?.action === "SET") {
-      const isRepeated = panel.state.selection?.every((value, n) => value === values[n]);
+      const isRepeated = panel.isRepeated(values);
       // Clearing a default takes an explicit NULL.
       const clear = (/** @type {string} */ name) => (this.address.has(name) ? null : "");
-      this.setValues(new Map(names.map((name, n) => [name, isRepeated ? clear(name) : (values[n] ?? null)])));
+      const write = (/** @type {string} */ name, value = "") => (this.findControl(name)?.binding === "values" ? writeList([value]) : value);
+      this.setValues(new Map(names.map((name, n) => [name, isRepeated ? clear(name) : write(name, values[n])])));
     } else if (target) {
       const address = new URLSearchParams([...this.address].filter(([name]) => target.parameters.includes(name)));
       names.forEach((name, n) => address.set(name, values[n] ?? ""));

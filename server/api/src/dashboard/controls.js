@@ -1,9 +1,12 @@
 // The controls above a dashboard: one field for each parameter, chosen by its type and its OPTIONS.
 import { word } from "../../../../functions/chart/src/write/page.js";
 import { readValue } from "./address.js";
-import { createElement } from "./dom.js";
+import { createButton, createElement } from "./dom.js";
+import { RangeField, ValuesField, sortOptions } from "./filter_fields.js";
+import { describeValue } from "./filter_values.js";
 
 /** @import { Control } from "./address.js" */
+/** @import { FilterField, FilterOwner } from "./filter_fields.js" */
 
 /** A date field reports every typed digit of the year as a change. */
 const TYPING_DELAY_MS = 400;
@@ -29,11 +32,7 @@ function listChoices(control) {
       ["false", word("No", "否")],
     ];
   }
-  /** @type {Map<string, string>} */
-  const choices = new Map(control.options?.map(([value, label]) => [value ?? "", label ?? value ?? ""]));
-  const collator = new Intl.Collator(document.documentElement.lang, { numeric: true });
-  const listed = control.ordered ? [...choices] : [...choices].sort((a, b) => collator.compare(a[1], b[1]));
-  return control.options && listed;
+  return control.options && sortOptions(control).map(([value, label]) => [value ?? "", label]);
 }
 
 /**
@@ -67,17 +66,18 @@ function createInput(control, value) {
 }
 
 export class ControlBar {
-  /** @type {Map<string, {element: HTMLElement, state: string}>} */
+  /** @type {Map<string, {element: HTMLElement, state: string, filter?: FilterField}>} */
   fields = new Map();
 
   /**
-   * @param {(name: string, value: string | null) => void} change Null restores the default.
+   * @param {FilterOwner} owner
    * @param {() => void} reset
    */
-  constructor(change, reset) {
-    this.change = change;
+  constructor(owner, reset) {
+    this.owner = owner;
     this.list = createElement("div", { className: "board-fields" });
-    this.reset = createElement("button", { type: "button", className: "board-reset", onclick: reset }, word("Reset", "重置"));
+    this.reset = createButton(word("Reset", "重置"), reset);
+    this.reset.classList.add("board-reset");
     this.element = createElement("div", { className: "board-controls", role: "group", ariaLabel: word("Filters", "筛选") }, this.list, this.reset);
   }
 
@@ -96,11 +96,26 @@ export class ControlBar {
     for (const control of shown) {
       const [value, old] = [readValue(address, control), this.fields.get(control.name)];
       const state = JSON.stringify([control, value]);
-      if (old?.state !== state) this.placeField(control, value, state, old?.element);
+      if (control.binding && !control.fixed) this.placeFilter(control, value);
+      else if (old?.state !== state) this.placeField(control, value, state, old?.element);
       this.fields.get(control.name)?.element.classList.toggle("board-active", !control.fixed && address.has(control.name));
     }
     this.reset.hidden = !canReset;
     this.element.hidden = !shown.length;
+  }
+
+  /**
+   * @param {Control} control
+   * @param {string} value
+   */
+  placeFilter(control, value) {
+    const [old, state] = [this.fields.get(control.name), JSON.stringify([control.binding, control.label])];
+    const filter = (old?.state === state && old.filter) || new (control.binding === "values" ? ValuesField : RangeField)(this.owner, control);
+    filter.update(control, value);
+    if (filter === old?.filter) return;
+    this.fields.set(control.name, { element: filter.element, state, filter });
+    if (old) old.element.replaceWith(filter.element);
+    else this.list.append(filter.element);
   }
 
   /**
@@ -128,7 +143,8 @@ export class ControlBar {
   createField(control, value) {
     const field = createElement("label", { className: "board-field" }, createElement("span", {}, control.label));
     if (control.fixed) {
-      field.append(createElement("input", { value, readOnly: true, ariaLabel: control.label }));
+      const text = describeValue(control, value);
+      field.append(createElement("input", { value: text, title: text, readOnly: true, ariaLabel: control.label }));
       return field;
     }
     const choices = listChoices(control);
@@ -146,7 +162,7 @@ export class ControlBar {
       clearTimeout(timer);
       const delay = input.type.startsWith("date") ? TYPING_DELAY_MS : 0;
       if (input instanceof HTMLInputElement && input.validity.badInput) return;
-      timer = window.setTimeout(() => this.change(control.name, input.value || null), delay);
+      timer = window.setTimeout(() => this.owner.setValues(new Map([[control.name, input.value || null]])), delay);
     };
     return field;
   }

@@ -14,6 +14,15 @@ export function createElement(tag, properties = {}, ...children) {
 }
 
 /**
+ * @param {string} text
+ * @param {() => void} onclick
+ * @returns {HTMLButtonElement}
+ */
+export function createButton(text, onclick) {
+  return createElement("button", { type: "button", className: "board-button", onclick }, text);
+}
+
+/**
  * An empty figure that reserves the room of a picture.
  * @param {number} height
  * @returns {HTMLElement}

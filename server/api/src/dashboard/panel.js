@@ -1,15 +1,17 @@
 // One panel of a dashboard. It adds clicks, highlights and a breadcrumb to the tooltips and the zoom of a chart's page.
 import { View, word } from "../../../../functions/chart/src/write/page.js";
-import { createElement, createPlaceholder, extractElement } from "./dom.js";
+import { createButton, createElement, createPlaceholder, extractElement } from "./dom.js";
+import { Table } from "./table.js";
 
 /** @import { PlotArea, Spot, Values } from "../../../../functions/chart/src/write/page.js" */
 /** @import { Click } from "./address.js" */
+/** @import { Selection } from "./filter_values.js" */
 
 /**
  * @typedef {object} PanelState
  * @property {string} chart The name of the chart that it shows.
  * @property {Click | null} click
- * @property {string[] | null} selection The current values of the parameters that its click sets.
+ * @property {Selection[] | null} selection The current values of the parameters that its click sets.
  * @property {string[]} trail The breadcrumb; empty unless it was drilled into.
  * @property {string[]} skipped The labels of the filters that have a value, and that its chart does not read.
  *
@@ -38,11 +40,11 @@ function readMark(mark) {
 
 /**
  * @param {Click["action"]} action
- * @param {boolean} isSelected
+ * @param {boolean} isRepeated
  * @returns {string}
  */
-function describeAction(action, isSelected) {
-  if (action === "SET") return isSelected ? word("Click to clear the filter", "点击取消筛选") : word("Click to filter", "点击筛选");
+function describeAction(action, isRepeated) {
+  if (action === "SET") return isRepeated ? word("Click to clear the filter", "点击取消筛选") : word("Click to filter", "点击筛选");
   return action === "REPLACE WITH" ? word("Click to drill down", "点击下钻") : word("Click to open", "点击查看明细");
 }
 
@@ -80,6 +82,9 @@ export class Panel extends View {
     this.number = number;
     this.height = height;
     this.served = true;
+    this.table = new Table(() => this.loadIfChanged());
+    this.section.prepend(this.table.element);
+    this.undo = this.section.appendChild(createButton(word("Reset table", "重置表格"), () => this.resetTable()));
     this.pin = this.section.appendChild(createElement("div", { className: "board-pin", hidden: true }));
     this.trail = createElement("div", { className: "board-trail", role: "group", ariaLabel: word("Drill path", "下钻路径") });
     this.skipped = createElement("p", { className: "board-skipped" });
@@ -105,6 +110,7 @@ export class Panel extends View {
       [this.range, this.at, this.target] = [null, -1, undefined];
       this.hasPreviousChart = true;
       this.hidden.clear();
+      this.table.options.clear();
       this.clear();
       this.renderTrail(state.trail);
     }
@@ -119,18 +125,29 @@ export class Panel extends View {
     const createCrumb = (/** @type {string} */ text, /** @type {number} */ depth) =>
       depth === trail.length - 1
         ? createElement("span", { ariaCurrent: "location" }, text)
-        : createElement("button", { type: "button", onclick: () => this.owner.leaveDrill(this, depth) }, text);
+        : createButton(text, () => this.owner.leaveDrill(this, depth));
     this.trail.replaceChildren(...trail.map(createCrumb));
     if (hadFocus) this.section.focus({ preventScroll: true });
   }
 
+  writeRequest() {
+    return this.table.extendRequest(this.owner.writeRequest(this));
+  }
+
+  /** The way out of a sort or a pivot that the server refuses. */
+  resetTable() {
+    this.table.options.clear();
+    this.section.focus();
+    this.loadIfChanged();
+  }
+
   loadIfChanged() {
-    if (this.isVisible && String(this.owner.writeRequest(this)) !== this.requested) void this.load();
+    if (this.isVisible && String(this.writeRequest()) !== this.requested) void this.load();
   }
 
   async load() {
     if (!this.served) return;
-    const [request, turn] = [this.owner.writeRequest(this), ++this.asked];
+    const [request, turn] = [this.writeRequest(), ++this.asked];
     [this.requested, this.isLoading, this.checkedAt] = [String(request), true, Date.now()];
     this.section.ariaBusy = String(this.requested !== this.shown);
     this.owner.handleLoad(this);
@@ -173,8 +190,10 @@ export class Panel extends View {
     const { click, selection } = this.state;
     this.section.ariaLabel = this.chart.title || this.state.chart;
     this.section.classList.toggle("board-link", click?.arguments.length === 0);
+    this.renderTable();
     // Warnings are for the author, so they do not take room from the picture.
-    Object.assign(this.note, { title: this.note.textContent, textContent: this.chart.warnings.length ? "i" : "" });
+    const warnings = this.chart.warnings.filter((text) => !this.table.data || !text.startsWith("the table has room"));
+    Object.assign(this.note, { title: warnings.join("\n"), textContent: warnings.length ? "i" : "" });
     for (const mark of this.svg.querySelectorAll(MARKS)) {
       const values = readMark(mark);
       mark.classList.toggle("board-clickable", !!this.resolve(values));
@@ -182,6 +201,19 @@ export class Panel extends View {
       mark.classList.toggle("board-dimmed", !!selection && !this.isSelected(values));
     }
     this.highlightLines();
+  }
+
+  /** A panel that cannot ask for other rows keeps the picture. */
+  renderTable() {
+    const { table, chart } = this;
+    const data = this.served ? chart.table : undefined;
+    if (!data && table.element.contains(document.activeElement)) this.section.focus({ preventScroll: true });
+    [table.element.hidden, this.figure.hidden] = [!data, !!data];
+    this.undo.hidden = !!data || this.failure !== "refused" || !table.options.size;
+    if (!data) return void (table.data = undefined);
+    table.element.style.height = `${this.svg.viewBox.baseVal.height}px`;
+    table.render(data, [chart.title || this.state.chart, chart.subtitle].filter(Boolean).join(" · "), this.shown);
+    table.markRows((values) => !!this.resolve(values), (values) => this.isSelected(values));
   }
 
   /** A selected series dims the other lines, and a selected x gets a vertical line. */
@@ -213,11 +245,23 @@ export class Panel extends View {
   /** @param {Values | undefined} values */
   isSelected(values) {
     const { selection } = this.state;
-    return !!selection && !!this.resolve(values)?.every((value, n) => value === selection[n]);
+    return !!selection && !!this.resolve(values)?.every((value, n) => selection[n]?.includes(value));
+  }
+
+  /**
+   * Whether the filters have exactly these arguments of a click.
+   * @param {string[]} values
+   */
+  isRepeated(values) {
+    return !!this.state.selection?.every(({ sole }, n) => sole === values[n]);
   }
 
   /** @param {PointerEvent} event */
   move(event) {
+    if (this.table.data) {
+      this.target = this.table.readRow(event.target);
+      return this.clear();
+    }
     if (!this.chart.series.length && !this.svg.viewBox.baseVal?.width) return;
     [this.target, this.lineIndex] = [readMark(event.target), -1];
     const area = event.target instanceof SVGElement ? event.target.dataset.series : undefined;
@@ -238,8 +282,8 @@ export class Panel extends View {
   click(event) {
     const distance = this.pressedAt ? Math.hypot(event.clientX - this.pressedAt.x, event.clientY - this.pressedAt.y) : Infinity;
     this.pressedAt = undefined;
-    const isTool = event.target instanceof Element && event.target.closest("nav, [data-key]");
-    if (distance <= CLICK_DISTANCE_MAX && !isTool) this.activate();
+    const isTool = event.target instanceof Element && event.target.closest("nav, button, [data-key]");
+    if (distance <= CLICK_DISTANCE_MAX && !isTool && (!this.table.data || this.table.readRow(event.target))) this.activate();
   }
 
   activate() {
@@ -251,10 +295,13 @@ export class Panel extends View {
 
   /** @param {KeyboardEvent} event */
   key(event) {
-    if (event.target !== this.section || event.ctrlKey || event.metaKey || event.altKey) return;
+    const row = this.table.readRow(event.target);
+    if ((event.target !== this.section && !row) || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (this.table.data) this.target = row;
     const lineStep = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (event.key === "Enter" || event.key === " ") this.activate();
     else if (event.key === "Backspace" && this.state.trail.length) this.owner.leaveDrill(this, this.state.trail.length - 2);
+    else if (this.table.data) return;
     else if (lineStep && this.at >= 0 && this.listSpotsAt(this.x).length > 1) {
       this.lineIndex = Math.max(0, Math.min(this.listSpotsAt(this.x).length - 1, this.lineIndex + lineStep));
       this.walk(0);
@@ -303,7 +350,7 @@ export class Panel extends View {
     const [values, click] = [this.resolve(this.target), this.state.click];
     if (!values || !click) return;
     const subject = spots.length > 1 && values.length ? word(`: ${values.join(", ")}`, `：${values.join("、")}`) : "";
-    this.tip.append(createElement("small", {}, describeAction(click.action, this.isSelected(this.target)) + subject));
+    this.tip.append(createElement("small", {}, describeAction(click.action, this.isRepeated(values)) + subject));
     const overflow = this.tip.offsetLeft + this.tip.offsetWidth - this.section.clientWidth;
     if (overflow > 0) this.tip.style.left = `${Math.max(0, this.tip.offsetLeft - overflow)}px`;
   }

@@ -10,7 +10,7 @@ function startPage() {
   const place = /^(.*)\/dashboards\/([^/]+)\/[^/]+$/.exec(location.pathname);
   if (!main || !description || !place || !/^https?:$/.test(location.protocol)) {
     // A saved file still has its tooltips.
-    for (const section of document.querySelectorAll("section")) new View(section).adopt();
+    for (const section of document.querySelectorAll("section")) if (section.querySelector("figure")) new View(section).adopt();
     return;
   }
   const [, prefix, tenant] = place;
