@@ -81,7 +81,7 @@ export interface EditorProps<R> {
 }
 
 /** Saving can start to send messages, so Enter in a field does not save. */
-function ignoreEnter(event: KeyboardEvent): void {
+export function ignoreEnter(event: KeyboardEvent): void {
   if (event.key === "Enter" && (event.target as Element).matches("input, select")) event.preventDefault();
 }
 

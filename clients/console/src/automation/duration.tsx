@@ -13,6 +13,14 @@ function splitDuration(text: string): [string, Unit] | null {
   return match && [match[1], match[2] as Unit];
 }
 
+const UNIT_SECONDS = { second: 1, minute: 60, hour: 3600, day: 86_400, week: 604_800, month: NaN };
+
+/** 0 for an empty text, and NaN for a duration that is not a number of one fixed unit. */
+export function countMilliseconds(text: string): number {
+  const parts = splitDuration(text);
+  return parts ? Number(parts[0]) * UNIT_SECONDS[parts[1]] * 1000 : text ? NaN : 0;
+}
+
 export function describeDuration(text: string): string {
   const parts = splitDuration(text);
   return parts ? formatNumber(parts[0], { style: "unit", unit: parts[1], unitDisplay: "long" }) : text;

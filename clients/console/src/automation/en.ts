@@ -41,6 +41,12 @@ export const en = {
   dryRun: "Dry run", dryRunNote: "Nothing is saved or sent.", query: "Query", optional: "Optional", none: "None", add: "Add…",
   removeItem: (name: string) => `Remove ${name}`, notify: "Notify", advanced: "More options",
 
+  backtest: "Backtest", evaluations: "Past evaluations", lastCount: (count: number) => `Last ${count}`, moveThreshold: "Move the threshold",
+  wouldFire: (count: number, since: string) => `Since ${since}, it would have fired ${count === 1 ? "once" : `${count} times`}.`,
+  firings: "When it would have fired", firedAt: "Fired", resolvedAt: "Resolved", instance: "For", stillFiring: "Still firing",
+  noPastRows: "The query has no values at these times.", irregular: "A backtest needs a trigger with regular times, such as an interval.",
+  someSeries: (count: number) => `The chart shows ${count} of the keys, and first those that fire.`,
+
   newChannel: "New channel",
   channelTypes: {
     email: "Email", webhook: "Webhook", slack: "Slack", teams: "Microsoft Teams", wecom: "WeCom", dingtalk: "DingTalk",

@@ -1,11 +1,12 @@
 // Controls that choose objects. Their values are names as SQL writes them.
 
-import type { JSX } from "preact";
+import { type JSX, createPortal } from "preact";
+import { useState } from "preact/hooks";
 import { useQuery } from "../api/hooks.ts";
 import { type QualifiedName, displayName } from "../api/quote.ts";
 import { common } from "../i18n/index.ts";
-import { buildHref } from "../router.ts";
-import { Field, type FieldProps, Icon, Notice, SelectField } from "../ui/index.ts";
+import { Button, Field, type FieldProps, Icon, Notice, SelectField } from "../ui/index.ts";
+import { ChannelDialog } from "./ChannelDialog.tsx";
 import { readName, writeName } from "./definition.ts";
 import { words } from "./messages.ts";
 
@@ -70,11 +71,15 @@ export function ListField({ choices, value, onChange, ...field }: FieldProps<str
 /** The channels that an alert notifies. It warns while there is none. */
 export function ChannelsField(field: Pick<FieldProps<string[]>, "value" | "onChange">): JSX.Element {
   const choices = useObjectChoices("channel");
-  const link = <a href={buildHref(["alerts"], { tab: "channels" })} target="_blank" rel="noreferrer">{words.createChannel}</a>;
+  const [isCreating, setCreating] = useState(false);
+  const dialog = <ChannelDialog onClose={() => setCreating(false)} onSaved={(name) => field.onChange([...field.value, writeName(name)])} />;
   return (
     <div class="stack tight">
       <ListField label={words.channels} choices={choices} {...field} />
-      {field.value.length === 0 && <Notice tone="warning">{words.notifiesNobody} {choices.length === 0 && link}</Notice>}
+      {field.value.length === 0 && <Notice tone="warning">{words.notifiesNobody}</Notice>}
+      <div class="row"><Button isSmall icon="plus" onClick={() => setCreating(true)}>{words.createChannel}</Button></div>
+      {/* Inside the surrounding form, submitting the dialog would submit that too. */}
+      {isCreating && createPortal(dialog, document.body)}
     </div>
   );
 }

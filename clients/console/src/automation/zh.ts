@@ -43,6 +43,12 @@ export const zh: typeof en = {
   dryRun: "试运行", dryRunNote: "不会保存或发送任何内容。", query: "查询", optional: "可选", none: "无", add: "添加…",
   removeItem: (name) => `移除 ${name}`, notify: "通知", advanced: "更多选项",
 
+  backtest: "回测", evaluations: "回测范围", lastCount: (count) => `最近 ${count} 次评估`, moveThreshold: "调整阈值",
+  wouldFire: (count, since) => `自 ${since} 起，本应触发 ${count} 次。`,
+  firings: "本应触发的时间", firedAt: "触发", resolvedAt: "恢复", instance: "对象", stillFiring: "仍在触发",
+  noPastRows: "查询在这些时间没有数据。", irregular: "回测需要定时的触发方式，例如固定间隔。",
+  someSeries: (count) => `图表只显示 ${count} 个分组，优先显示触发的分组。`,
+
   newChannel: "新建通知渠道",
   channelTypes: {
     email: "邮件", webhook: "Webhook", slack: "Slack", teams: "Microsoft Teams", wecom: "企业微信", dingtalk: "钉钉",

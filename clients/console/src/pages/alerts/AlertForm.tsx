@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type QualifiedName, quoteLiteral } from "../../api/quote.ts";
+import { Backtest } from "../../automation/Backtest.tsx";
 import { type Definition, PrintedDefinition, closeExpression, joinStatements, splitList, trimQuery, unquote, writeAlter, writeClause, writeCreate, writeName } from "../../automation/definition.ts";
 import { DurationField } from "../../automation/duration.tsx";
 import { Editor, useDraft } from "../../automation/Editor.tsx";
@@ -127,8 +128,10 @@ export function AlertForm({ existing, query = "" }: { existing?: [QualifiedName,
     ...readDraft(new PrintedDefinition("")), trigger: readTrigger("EVERY '1 minute'"), query, levels: [{ condition: "", severity: "warning" }],
   }));
   const [name, setName] = useState(existing?.[0] ?? proposeName());
-  const { draft, bind } = useDraft(initial);
+  const { draft, bind, update } = useDraft(initial);
+  const [isTesting, setTesting] = useState(false);
   const definition = define(draft);
+  const levels = draft.levels.filter(({ condition }) => condition.trim());
   const isComplete = name.name && definition.clauses.trigger && draft.query.trim();
   // An interval would first fire at its next multiple. A time of day was chosen on purpose.
   const evaluation = draft.trigger.kind === "every" ? `EXECUTE ALERT ${writeName(name)}` : "";
@@ -158,6 +161,14 @@ export function AlertForm({ existing, query = "" }: { existing?: [QualifiedName,
             <ObjectField label={common.chart} kinds={["chart"]} {...bind("chart")} />
           </div>
         </MoreOptions>
+      </Card>
+      <Card title={words.backtest}>
+        {isTesting && draft.query.trim() ? (
+          <Backtest {...draft} conditions={levels.map(({ condition }) => condition)} options={existing?.[1].find("WITH")}
+            onMove={(_, condition) => update({ levels: draft.levels.map((level) => (level === levels[0] ? { ...level, condition } : level)) })} />
+        ) : (
+          <div class="row"><Button icon="play" disabled={!draft.query.trim()} onClick={() => setTesting(true)}>{t.showBacktest}</Button></div>
+        )}
       </Card>
       <Card title={t.whomToNotify}>
         <div class="field-row">

@@ -35,6 +35,7 @@ export const en = {
   pendingFor: "Must hold for", keepFiring: "Keeps firing for", repeat: "Remind every", repeatHint: "4 hours by default.",
   onNoData: "If there is no data", onError: "If the query fails",
   fallbacks: { KEEP: "Keep the state and notify once", OK: "Treat as normal", FIRING: "Fire" },
+  showBacktest: "Show when it would have fired",
   defaultSeverity: "Severity without a condition", notifies: "Would notify", noInstances: "The query returns no rows, so nothing would fire.",
 
   noChannels: "No channels yet", noChannelsText: "A channel delivers messages by email, chat, SMS or webhook.",

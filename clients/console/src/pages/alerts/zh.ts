@@ -37,6 +37,7 @@ export const zh: typeof en = {
   pendingFor: "持续多久才触发", keepFiring: "恢复前再观察", repeat: "重复提醒间隔", repeatHint: "默认 4 小时。",
   onNoData: "没有数据时", onError: "查询失败时",
   fallbacks: { KEEP: "保持状态并通知一次", OK: "视为正常", FIRING: "触发告警" },
+  showBacktest: "查看过去何时会触发",
   defaultSeverity: "无条件时的级别", notifies: "将通知", noInstances: "查询没有返回任何行，因此不会触发。",
 
   noChannels: "还没有通知渠道", noChannelsText: "通知渠道通过邮件、群聊、短信或 Webhook 发送消息。",

@@ -5,15 +5,14 @@ import { useLoad } from "../../api/hooks.ts";
 import { type Result, type Row, query } from "../../api/sql.ts";
 import { formatNumber } from "../../i18n/format.ts";
 import { Button, EmptyState, Loaded } from "../../ui/index.ts";
-import type { PlanProps } from "./Controls.tsx";
+import type { PlanProps } from "./form.tsx";
 import { t } from "./messages.ts";
-import type { Plan } from "./plan.ts";
+import type { Plan, Point } from "./plan.ts";
 import { writeRemainingCounts } from "./queries.ts";
 
 export interface ViewProps extends PlanProps {
   debounceMs: number;
-  /** Receives the values of the keys at a mark or in a row. */
-  onOpen: (point: (string | null)[]) => void;
+  onOpen: (point: Point) => void;
 }
 
 interface AnswerProps<R> extends Omit<ViewProps, "onOpen"> {

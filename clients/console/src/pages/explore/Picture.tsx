@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { Panel } from "../../../../../server/api/src/dashboard/panel.js";
 import { SelectField, TextField, getChartOptions, useWidth } from "../../ui/index.ts";
 import { Answer, type ViewProps } from "./Answer.tsx";
-import type { PlanProps } from "./Controls.tsx";
+import type { PlanProps } from "./form.tsx";
 import { chooseMark, countTopBars, listChannels, listMarks, omitsValues, proposeTitle, takesGoal, writeChartArguments } from "./drawing.ts";
 import { t } from "./messages.ts";
 import type { Plan } from "./plan.ts";
@@ -32,7 +32,9 @@ function Figure({ html, plan, onOpen }: { html: string; plan: Plan; onOpen?: Vie
     panel.current!.owner.handleClick = (_, point) => onOpen?.(point);
   });
   useLayoutEffect(() => {
-    const sources = chooseMark(plan) === "table" ? plan.keys.map(({ name }) => name) : listChannels(plan);
+    const mark = chooseMark(plan);
+    // A sankey's nodes can be clicked, and its links cannot.
+    const sources = mark === "table" ? plan.keys.map(({ name }) => name) : mark === "sankey" ? ["x", "x"] : listChannels(plan);
     panel.current!.setState({ chart: "", click: { action: "OPEN CHART", arguments: sources.map((name) => [name, name]) }, selection: null, trail: [], skipped: [] });
     panel.current!.hidden.clear();
     panel.current!.clear();
@@ -46,19 +48,26 @@ function Looks({ plan, onChange }: PlanProps): JSX.Element {
   return (
     <div class="explore-looks">
       <SelectField label={t.mark} value={mark} options={listMarks(plan).map((name) => [name, t.marks[name]] as const)} onChange={(mark) => onChange({ mark })} />
-      <SelectField label={t.format} value={format} options={Object.entries(t.formats)} onChange={(format) => onChange({ format })} />
+      {!plan.journey && <SelectField label={t.format} value={format} options={Object.entries(t.formats)} onChange={(format) => onChange({ format })} />}
       <TextField label={t.title} placeholder={proposeTitle(plan)} value={title} onChange={(title) => onChange({ title }, true)} />
       {takesGoal(mark) && <TextField label={t.goalLine} type="number" value={goal} onChange={(goal) => onChange({ goal }, true)} />}
     </div>
   );
 }
 
+function chooseLayout(plan: Plan, width: number): { height: number; ncol?: number } {
+  const [mark, usual] = [chooseMark(plan), width < 600 ? 360 : 460];
+  if (mark === "kpi") return { height: 240 };
+  if (mark !== "funnel" || plan.keys.length === 1) return { height: Math.max(usual, 120 + Math.min(countTopBars(plan), 100) * 22) };
+  const ncol = width < 600 ? 1 : width < 1000 ? 2 : 3;
+  return { ncol, height: Math.max(usual, Math.ceil(Math.min(plan.top || 12, 24) / ncol) * (60 + plan.question.steps.length * 40)) };
+}
+
 export function Picture({ onOpen, ...view }: ViewProps): JSX.Element {
   const frame = useRef<HTMLDivElement>(null);
   const width = useWidth(frame);
   const { plan, onChange } = view;
-  const height = chooseMark(plan) === "kpi" ? 240 : Math.max(width < 600 ? 360 : 460, 120 + Math.min(countTopBars(plan), 100) * 22);
-  const display = { ...getChartOptions(), format: "html", width: Math.max(width, 200), height };
+  const display = { ...getChartOptions(), format: "html", width: Math.max(width, 200), ...chooseLayout(plan, width) };
   const sql = width ? `SELECT convert_from(image, 'UTF8') AS html, rows, warnings FROM chart(${writeChartArguments(plan, display)})` : null;
   return (
     <div ref={frame} class="stack">

@@ -1,20 +1,24 @@
-// What is behind one mark: its rows, and the ways to break it down.
+// What is behind one mark: its rows, the ways to break it down, and a segment of its people.
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useQuery } from "../../api/hooks.ts";
+import { getCaller } from "../../api/login.ts";
 import type { Row } from "../../api/sql.ts";
 import { formatNumber } from "../../i18n/format.ts";
 import { navigate } from "../../router.ts";
-import { Dialog, Loaded, renderValue } from "../../ui/index.ts";
-import { Adder } from "./Controls.tsx";
+import { Button, Dialog, Loaded, renderValue } from "../../ui/index.ts";
+import { writeFrom } from "./clauses.ts";
+import { Adder } from "./form.tsx";
+import { guessPerson } from "./guesses.ts";
 import { t } from "./messages.ts";
 import { PagedTable, writePage } from "./paging.tsx";
-import { type Key, type Plan, createPlan } from "./plan.ts";
+import { type Key, type Plan, type Point, createPlan } from "./plan.ts";
 import { writeRowCount, writeRows } from "./queries.ts";
 import { type Filter, type Question, buildQuestionHref } from "./question.ts";
+import { SegmentDialog } from "./SegmentDialog.tsx";
 import { listGroupFields } from "./source.ts";
-import { describeKey } from "./Table.tsx";
+import { describePoint } from "./Table.tsx";
 import { listGrains, selectBucket } from "./time.ts";
 
 function selectValue({ field, grain }: Key, value: string | null): Filter[] {
@@ -24,15 +28,17 @@ function selectValue({ field, grain }: Key, value: string | null): Filter[] {
 }
 
 /** The question for this point alone. A list of values that it narrows is replaced. */
-function narrowQuestion({ question, keys }: Plan, point: (string | null)[]): Question {
+function narrowQuestion({ question, keys }: Plan, point: Point): Question {
   const added = keys.flatMap((key, n) => selectValue(key, point[n]));
   const kept = question.filters.filter(({ field, op }) => op !== "in" || !added.some((filter) => filter.field === field));
   return { ...question, filters: [...kept, ...added], groups: [], grain: "", compares: false, top: "", mark: "", title: "", goal: "" };
 }
 
-export function PointDialog({ plan, point, onClose }: { plan: Plan; point: (string | null)[]; onClose: () => void }): JSX.Element {
+export function PointDialog({ plan, point, onClose }: { plan: Plan; point: Point; onClose: () => void }): JSX.Element {
   const { source, keys, time } = plan;
   const [paging, setPaging] = useState({ sort: 0, page: 1 });
+  const [isSegmenting, setSegmenting] = useState(false);
+  const title = describePoint(plan, point);
   const narrowed = createPlan(source, narrowQuestion(plan, point));
   const order = source.columns.flatMap(({ kind }, n) => (kind === "other" ? [] : [n + 1]));
   const count = useQuery<{ count: string }>(writeRowCount(narrowed)).data?.rows[0].count;
@@ -48,10 +54,16 @@ export function PointDialog({ plan, point, onClose }: { plan: Plan; point: (stri
     onClose();
     navigate(buildQuestionHref(source, { ...narrowed.question, ...ways[Number(n)].changes }));
   };
+  if (isSegmenting) {
+    return <SegmentDialog source={source} title={title} onClose={onClose} listAudiences={({ sql }) => [{ label: "", sql: `SELECT ${sql} AS person ${writeFrom(narrowed)}` }]} />;
+  }
   return (
-    <Dialog title={keys.map((key, n) => describeKey(key, point[n])).join(" · ") || t.allRows} isWide onClose={onClose}>
+    <Dialog title={title} isWide onClose={onClose}>
       <div class="row spread">
-        <Adder label={t.breakDown} items={ways.map(({ label }, n) => ({ id: String(n), label }))} onAdd={breakDown} />
+        <div class="row">
+          <Adder label={t.breakDown} items={ways.map(({ label }, n) => ({ id: String(n), label }))} onAdd={breakDown} />
+          {getCaller().writableSchemas.length > 0 && guessPerson(source) && <Button icon="segments" onClick={() => setSegmenting(true)}>{t.makeSegment}</Button>}
+        </div>
         {count && <span class="muted">{(plan.compares ? t.currentRows : t.rows)(formatNumber(count))}</span>}
       </div>
       <div class="stack" aria-busy={state.isLoading}>

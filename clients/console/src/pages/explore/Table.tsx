@@ -9,7 +9,7 @@ import { Answer, type ViewProps } from "./Answer.tsx";
 import { isNumber } from "./condition.ts";
 import { t } from "./messages.ts";
 import { PagedTable, writePage } from "./paging.tsx";
-import type { Key, Plan } from "./plan.ts";
+import type { Key, Plan, Point } from "./plan.ts";
 import { listOrder, writeAnswer } from "./queries.ts";
 
 export function describeKey({ grain, field }: Key, value: string | null): string {
@@ -17,6 +17,11 @@ export function describeKey({ grain, field }: Key, value: string | null): string
   if (grain === "hour") return field.type.includes("with time zone") ? formatTime(value) : value.replace("T", " ");
   if (grain === "year" || grain === "month") return value.replace(grain === "year" ? /-01-01$/ : /-01$/, "");
   return grain === "quarter" ? value.replace(/-(\d\d)-01$/, (_, month) => ` Q${Math.ceil(month / 3)}`) : value;
+}
+
+export function describePoint({ keys, journey }: Plan, point: Point): string {
+  const names = keys.map((key, n) => (journey?.kind === "retention" && n ? `${key.name}: ${point[n]}` : describeKey(key, point[n])));
+  return journey?.kind === "paths" ? [...new Set(names)].join(" → ") : names.join(" · ") || t.allRows;
 }
 
 function formatMeasure(value: unknown, format?: string | null): string {
@@ -30,7 +35,7 @@ function formatMeasure(value: unknown, format?: string | null): string {
   return formatNumber(text, Math.abs(Number(text)) < 1 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 2 });
 }
 
-function readPoint({ keys }: Plan, row: Row): (string | null)[] {
+function readPoint({ keys }: Plan, row: Row): Point {
   return keys.map(({ name }) => (row[name] === null ? null : formatCell(row[name])));
 }
 
@@ -50,7 +55,7 @@ export function Table({ onOpen, ...view }: ViewProps): JSX.Element {
             ...asked.values.map(({ name, measure }) => (
               { title: name, isSortable: true, isNumeric: true, render: (row: Row) => formatMeasure(row[name], plan.question.format || measure.format) }
             )),
-            { title: "", render: (row) => <Button variant="quiet" isSmall icon="search" label={t.showRows} onClick={() => isStale || onOpen(readPoint(asked, row))} /> },
+            { title: "", render: (row) => <Button variant="quiet" isSmall icon="search" label={plan.journey ? t.showPeople : t.showRows} onClick={() => isStale || onOpen(readPoint(asked, row))} /> },
           ]} />
       )}
     </Answer>

@@ -8,22 +8,25 @@ import { displayName, parseName } from "../../api/quote.ts";
 import { common } from "../../i18n/index.ts";
 import { buildEditorHref, buildObjectHref } from "../../registry.ts";
 import { changeHref, navigate, useQueryParam } from "../../router.ts";
-import { Badge, Button, Card, ErrorBox, Menu, type MenuItem, PageLayout, SqlCode, Tabs, copyText, showToast } from "../../ui/index.ts";
+import { Badge, Button, Card, ErrorBox, Menu, type MenuItem, PageLayout, Spinner, SqlCode, Tabs, copyText, showToast } from "../../ui/index.ts";
+import { AlertDialog } from "./AlertDialog.tsx";
 import type { ViewProps } from "./Answer.tsx";
 import { Controls } from "./Controls.tsx";
 import { downloadAnswer } from "./export.ts";
+import { listAudiences } from "./journey.ts";
 import { t } from "./messages.ts";
 import { Picture } from "./Picture.tsx";
-import type { Plan } from "./plan.ts";
+import type { Plan, Point } from "./plan.ts";
 import { PointDialog } from "./PointDialog.tsx";
 import { writeAnswer } from "./queries.ts";
 import { formatQuestion } from "./question.ts";
 import { SaveDialog } from "./SaveDialog.tsx";
-import { Table } from "./Table.tsx";
+import { SegmentDialog } from "./SegmentDialog.tsx";
+import { Table, describePoint } from "./Table.tsx";
 
 const TYPING_DELAY_MS = 200;
 
-function parsePoint(text: string, { keys }: Plan): (string | null)[] | null {
+function parsePoint(text: string, { keys }: Plan): Point | null {
   try {
     const point: unknown[] = JSON.parse(text);
     return point.length === keys.length && point.every((value) => value === null || typeof value === "string") ? point : null;
@@ -35,7 +38,8 @@ function parsePoint(text: string, { keys }: Plan): (string | null)[] | null {
 export function Workbench({ plan }: { plan: Plan }): JSX.Element {
   const [[chartName], [at, setAt]] = [useQueryParam("chart"), useQueryParam("at")];
   const [debounceMs, setDebounce] = useState(0);
-  const [isSaving, setSaving] = useState(false);
+  const [dialog, setDialog] = useState<"save" | "alert">();
+  const { source, journey } = plan;
   const exporting = useAction();
   const [chart, point] = [chartName ? parseName(chartName) : undefined, parsePoint(at, plan)];
   const canCreate = getCaller().writableSchemas.length > 0;
@@ -55,28 +59,33 @@ export function Workbench({ plan }: { plan: Plan }): JSX.Element {
   ];
   const sql = writeAnswer(plan);
   return (
-    <PageLayout title={displayName(plan.source)} parent="explore" isWide badges={plan.source.isMetrics && <Badge>{common.kinds.metrics}</Badge>}
+    <PageLayout title={displayName(source)} parent="explore" isWide badges={source.isMetrics && <Badge>{common.kinds.metrics}</Badge>}
       description={chart && <>{t.savedAs} <a href={buildObjectHref("chart", chart)}>{displayName(chart)}</a></>}
-      actions={
+      actions={!journey?.isPending && (
         <>
           <Button icon="copy" label={t.copyLink} onClick={() => void copyText(location.href).then(() => showToast(common.copied))}><span class="optional">{t.copyLink}</span></Button>
           <Menu icon="download" isBusy={exporting.isBusy} items={downloads}>{common.download}</Menu>
-          {canCreate && <Button variant="primary" icon="chart" onClick={() => setSaving(true)}>{t.saveTitle}</Button>}
+          {canCreate && !journey && <Button icon="alerts" label={t.createAlert} onClick={() => setDialog("alert")}><span class="optional">{t.createAlert}</span></Button>}
+          {canCreate && <Button variant="primary" icon="chart" onClick={() => setDialog("save")}>{t.saveTitle}</Button>}
         </>
-      }>
+      )}>
       <ErrorBox error={exporting.error} />
       <div class="explore-workbench">
         <Controls plan={plan} onChange={view.onChange} />
         <Card>
-          <Tabs tabs={[
+          {journey?.isPending ? <Spinner /> : <Tabs tabs={[
             { id: "chart", label: common.chart, render: () => <Picture {...view} /> },
             { id: "table", label: t.marks.table, render: () => <Table {...view} /> },
             { id: "sql", label: common.sql, render: () => <><SqlCode sql={sql} /><div class="row"><Button icon="sql" href={buildEditorHref(`${sql};`)}>{common.openInEditor}</Button></div></> },
-          ]} />
+          ]} />}
         </Card>
       </div>
-      {point && <PointDialog plan={plan} point={point} onClose={() => setAt("")} />}
-      {isSaving && <SaveDialog plan={plan} chart={chart} onClose={() => setSaving(false)} />}
+      {point && !journey && <PointDialog plan={plan} point={point} onClose={() => setAt("")} />}
+      {point && journey && !journey.isPending && (
+        <SegmentDialog source={source} title={describePoint(plan, point)} person={journey.person} listAudiences={() => listAudiences(plan, point)} onClose={() => setAt("")} />
+      )}
+      {dialog === "save" && <SaveDialog plan={plan} chart={chart} onClose={() => setDialog(undefined)} />}
+      {dialog === "alert" && <AlertDialog plan={plan} onClose={() => setDialog(undefined)} />}
     </PageLayout>
   );
 }

@@ -1,15 +1,20 @@
 // Chooses the mark that fits a plan, and writes its call of chart().
 
 import { quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
+import { nest } from "./clauses.ts";
 import { isNumber } from "./condition.ts";
 import { t } from "./messages.ts";
-import type { Plan } from "./plan.ts";
-import { indent, listOrder, writeAnswer, writeSorted } from "./queries.ts";
+import type { Journey, Plan } from "./plan.ts";
+import { listOrder, writeAnswer, writeSorted } from "./queries.ts";
+import type { Grain } from "./time.ts";
 
 export type Mark = keyof typeof t.marks;
 
+const JOURNEY_MARKS: Record<Journey["kind"], Mark[]> = { funnel: ["funnel", "bar", "table"], retention: ["cohort", "table"], paths: ["sankey", "table"] };
+
 /** The marks that can show the answer, the best first. Those that show parts of a whole need a measure that adds up. */
-export function listMarks({ keys, values }: Plan): Mark[] {
+export function listMarks({ keys, values, journey }: Plan): Mark[] {
+  if (journey) return JOURNEY_MARKS[journey.kind];
   if (keys.length === 0) return ["kpi", "table"];
   const [hasTime, { isAdditive }] = [keys[0].grain !== undefined, values[0].measure];
   const [isSplit, isSingle] = [keys.length > 1, keys.length === 1 && values.length === 1];
@@ -32,12 +37,16 @@ export function takesGoal(mark: Mark): boolean {
 
 /** The channel of each key. */
 export function listChannels(plan: Plan): string[] {
-  return ["x", chooseMark(plan) === "heatmap" ? "y" : "color", "facet"].slice(0, plan.keys.length);
+  const mark = chooseMark(plan);
+  if (mark === "cohort") return ["y", "x"];
+  if (mark === "sankey") return ["source", "target"];
+  if (plan.journey) return [mark === "bar" ? "color" : "facet", "x"].slice(-plan.keys.length);
+  return ["x", mark === "heatmap" ? "y" : "color", "facet"].slice(0, plan.keys.length);
 }
 
 /** Whether the picture has room for only the first value: its colours stand for a group. */
 export function omitsValues(plan: Plan): boolean {
-  return plan.keys.length > 1 && plan.values.length > 1 && chooseMark(plan) !== "table";
+  return !plan.journey && plan.keys.length > 1 && plan.values.length > 1 && chooseMark(plan) !== "table";
 }
 
 /** How many bars a top list asks for, or 0. By itself, chart() would sum all but the first dozen. */
@@ -46,6 +55,10 @@ export function countTopBars(plan: Plan): number {
 }
 
 export function proposeTitle(plan: Plan): string {
+  const { journey, question: { steps, anchor, grain } } = plan;
+  if (journey?.kind === "funnel") return t.describe([t.funnelOf(steps[0], steps.at(-1)!)], journey.breakdown ? [journey.breakdown.label] : [], plan.top);
+  if (journey?.kind === "retention") return t.describe([t.journeys.retention], [t.grains[grain as Grain]], 0);
+  if (journey) return anchor ? (journey.isBackward ? t.pathsTo : t.pathsFrom)(anchor) : t.journeys.paths;
   const values = omitsValues(plan) ? plan.values.slice(0, 1) : plan.values;
   return t.describe([...new Set(values.map(({ measure }) => measure.label))], plan.keys.map(({ name }) => name), plan.top);
 }
@@ -57,10 +70,12 @@ function writeMapping(channel: string, { name }: { name: string }): string {
 function listMappings(plan: Plan, mark: Mark): string[] {
   const { keys, values, compares } = plan;
   if (mark === "table") return [];
+  const mappings = listChannels(plan).map((channel, n) => writeMapping(channel, keys[n]));
+  if (plan.journey) return [...mappings, writeMapping("value", values[0]), ...(mark === "bar" ? ["position => 'dodge'"] : [])];
   if (keys.length === 0) return compares && values.length === 2 ? [writeMapping("y", values[0]), writeMapping("previous", values[1])] : [];
   // chart() makes a series of each value that is left over, but a bar with only x counts rows.
   if (keys.length === 1 && values.length > 1) return [mark === "bar" ? "position => 'dodge'" : writeMapping("x", keys[0])];
-  return [...listChannels(plan).map((channel, n) => writeMapping(channel, keys[n])), writeMapping(mark === "heatmap" ? "color" : "y", values[0])];
+  return [...mappings, writeMapping(mark === "heatmap" ? "color" : "y", values[0])];
 }
 
 function listLayers(plan: Plan, mark: Mark): string[] {
@@ -81,5 +96,5 @@ export function writeChartArguments(plan: Plan, display: Record<string, string |
     ...listLayers(plan, mark),
     ...(takesGoal(mark) && isNumber(question.goal) ? [`place => 'rule', y => ${question.goal}, label => ${quoteLiteral(t.goal)}`] : []),
   ];
-  return `(\n${indent(mark === "table" ? writeSorted(writeAnswer(plan), listOrder(plan)) : writeAnswer(plan))}\n), ${lines.join(",\n  ")}`;
+  return `${nest(mark === "table" || plan.journey ? writeSorted(writeAnswer(plan), listOrder(plan)) : writeAnswer(plan))}, ${lines.join(",\n  ")}`;
 }

@@ -22,7 +22,7 @@ export const en = {
   rowsBefore: (count: string) => `Rows before it: ${count}`,
 
   answer: "Answer", unknown: "Unknown", mark: "Chart type", title: "Title", format: "Number format", goalLine: "Goal line", goal: "Goal",
-  marks: { line: "Line", bar: "Bar", area: "Area", donut: "Donut", heatmap: "Heatmap", kpi: "Big number", table: "Table" },
+  marks: { line: "Line", bar: "Bar", area: "Area", donut: "Donut", heatmap: "Heatmap", kpi: "Big number", table: "Table", funnel: "Funnel", cohort: "Cohorts", sankey: "Flows" },
   formats: {
     "": "Automatic", number: "1,234", percent: "Percent", cny: "¥ CNY", usd: "$ USD", eur: "€ EUR", gbp: "£ GBP", bytes: "Bytes",
     duration: "Seconds",
@@ -32,6 +32,29 @@ export const en = {
   onlyFirst: (measure: string) => `The chart shows only “${measure}”. The table has all columns.`,
   showRows: "Show its rows", rowsBehind: "Rows", allRows: "All rows", breakDown: "Break down by",
   rows: (count: string) => `Rows: ${count}`, currentRows: (count: string) => `Rows in the current period: ${count}`,
+
+  totals: "Totals", journeys: { funnel: "Funnel", retention: "Retention", paths: "Paths" },
+  follow: "Follow people", person: "Person", event: "Event", anyEvent: "Any event", people: "People",
+  steps: "Steps", step: "Step", stepNumber: (n: number) => `Step ${n}`, addStep: "Add a step", within: "Completed within", noLimit: "Any time",
+  ofPrevious: "Of the previous step", ofFirst: "Of the first step", medianTime: "Median time", noBreakdown: "No breakdown",
+  funnelOf: (first: string, last: string) => `From ${first} to ${last}`,
+  firstEvent: "First event", comeback: "Return event", periods: "Periods", cohort: "Cohort", retained: "Share",
+  later: (grain: string) => `${grain}s later`, lastPeriod: "The last period of a cohort may still be under way.",
+  direction: "Direction", starting: "Starting with", ending: "Ending with", pathEvent: "Event of the path", source: "From", target: "To",
+  pathsFrom: (event: string) => `Paths from ${event}`, pathsTo: (event: string) => `Paths to ${event}`,
+
+  showPeople: "Show its people", makeSegment: "Make a segment", who: "Who", createSegment: "Create the segment",
+  reached: "Those who reached this step", left: "Those who left at this step", wholeCohort: "The whole cohort",
+  returned: "Those who returned in this period", stayedAway: "Those who did not return in this period", passed: "Those who passed here",
+  severalEvents: "This stands for several rare events. Choose an event that has a name.",
+  members: "Size of the segment", strangers: (count: string) => `Not in the entity's table: ${count}`, keyField: "Field with its key",
+  noEntity: "A segment needs an entity: a table with one row for each person, and a key of one column. Create one, then return here.",
+  openEntities: "Go to entities", notLinked: "No foreign key links this field to the entity. Check that it holds the entity's key.",
+  refreshHourly: "Update its members every hour", openSegment: "Open the segment", startCampaign: "Start a campaign",
+
+  createAlert: "Create an alert", alertMeasure: "Measure", fireWhen: "Fire when it is", above: "Above", below: "Below", threshold: "Threshold",
+  lookBack: "Measured over the last", checkEvery: "Checked every", firesWithoutRows: "Also fire if there are no rows",
+  eachOf: (fields: string[]) => `Each value of ${list(fields)} is watched on its own.`, onlyRows: (filters: string[]) => `Filters: ${filters.join("; ")}`,
 
   copyLink: "Copy link", saveTitle: "Save as chart", saved: (name: string) => `Saved ${name}`, savedAs: "Saved chart:",
   replaces: "This replaces the chart. Another name saves a copy.",

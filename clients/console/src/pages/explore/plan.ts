@@ -8,7 +8,7 @@ import { writeCondition } from "./condition.ts";
 import { t } from "./messages.ts";
 import type { Question } from "./question.ts";
 import { type Field, type Measure, type Source, findField, listMeasures } from "./source.ts";
-import { type Grain, type Period, listGrains, writeBucket, writePeriod } from "./time.ts";
+import { COHORT_GRAINS, type Grain, type Period, listGrains, writeBucket, writePeriod } from "./time.ts";
 
 /** A column of the answer that is grouped by. */
 export interface Key {
@@ -32,6 +32,21 @@ export interface Condition {
   removal: Partial<Question>;
 }
 
+/** The values of the keys at a mark or in a row. */
+export type Point = (string | null)[];
+
+/** How a question follows people. */
+export interface Journey {
+  kind: keyof typeof t.journeys;
+  person: Field;
+  event: Field;
+  breakdown?: Field;
+  depth: number;
+  isBackward: boolean;
+  /** A funnel has no steps yet, or retention no grain. The form proposes them. */
+  isPending: boolean;
+}
+
 export interface Plan {
   source: Source;
   question: Question;
@@ -45,7 +60,12 @@ export interface Plan {
   conditions: Condition[];
   /** How many values of the first group are kept; 0 for all. */
   top: number;
+  /** With it, the SQL of keys and values reads the result of funnel(), cohorts() or paths(). */
+  journey?: Journey;
 }
+
+/** The choices of `depth`, and its default. */
+export const DEPTHS = { funnel: [[], 0], retention: [[6, 12, 24, 36], 12], paths: [[1, 2, 3, 4, 5, 6, 7, 8], 3] } satisfies Record<string, [number[], number]>;
 
 /** The question names something that its source does not have. */
 export class MissingError extends Error {}
@@ -88,7 +108,7 @@ function listFilterConditions(source: Source, { filters }: Question): Condition[
   });
 }
 
-export function createPlan(source: Source, question: Question): Plan {
+function createMeasurePlan(source: Source, question: Question): Plan {
   const [createName, measures] = [createNamer(), listMeasures(source)];
   const time = question.time ? demand(findField(source, question.time), question.time) : undefined;
   const period = time && writePeriod(time, question);
@@ -115,4 +135,38 @@ export function createPlan(source: Source, question: Question): Plan {
   }
   const top = question.groups.length > 0 && /^\d{1,6}$/.test(question.top) ? Number(question.top) : 0;
   return { source, question, time, period, compares, keys, values, conditions, top };
+}
+
+function listJourneyColumns({ question: { steps, grain }, time }: Plan, { kind, event, breakdown }: Journey): Pick<Plan, "keys" | "values"> {
+  const createName = createNamer();
+  const key = (label: string, sql: string, field = event): Key => ({ name: createName(label), sql, field });
+  const value = (label: string, sql: string, format?: string): Value => ({ name: createName(label), sql, measure: { id: sql, label, sql, format, isAdditive: false } });
+  const people = value(t.people, "entities");
+  if (kind === "paths") return { keys: [key(t.source, "source"), key(t.target, "target")], values: [people] };
+  if (kind === "retention") {
+    const cohort = { ...key(t.cohort, "cohort", time), grain: grain as Grain };
+    return { keys: [cohort, key(t.later(t.grains[cohort.grain] ?? ""), "period")], values: [people, value(t.retained, "rate", "percent")] };
+  }
+  // A step's number tells it from a repeat of the same event.
+  const step = key(t.step, `((row_number() OVER () - 1) % ${steps.length} + 1) || ': ' || step`);
+  const shares = [value(t.ofPrevious, "of_previous", "percent"), value(t.ofFirst, "of_first", "percent")];
+  return { keys: breakdown ? [key(breakdown.label, "breakdown", breakdown), step] : [step], values: [people, ...shares, value(t.medianTime, "extract(epoch FROM median_time)", "duration")] };
+}
+
+function createJourneyPlan(source: Source, question: Question): Plan {
+  const { follow, groups, steps, grain } = question;
+  const kind = demand(Object.keys(t.journeys).find((other) => other === follow), follow) as Journey["kind"];
+  const find = (id: string): Field => demand(findField(source, id), id);
+  const plan = { ...createMeasurePlan(source, { ...question, measures: [], grain: "", compares: false }), question, time: find(question.time) };
+  const [depths, usual] = DEPTHS[kind];
+  const journey = {
+    kind, person: find(question.person), event: find(question.event), breakdown: kind === "funnel" && groups[0] ? find(groups[0]) : undefined,
+    depth: depths.find((depth) => String(depth) === question.depth) ?? usual, isBackward: question.isBackward && question.anchor !== "",
+    isPending: kind === "funnel" ? steps.length === 0 : kind === "retention" && !COHORT_GRAINS.includes(grain as Grain),
+  };
+  return { ...plan, ...listJourneyColumns(plan, journey), top: journey.breakdown ? plan.top : 0, journey };
+}
+
+export function createPlan(source: Source, question: Question): Plan {
+  return (question.follow ? createJourneyPlan : createMeasurePlan)(source, question);
 }

@@ -1,24 +1,17 @@
 // The queries of a plan. Only the server aggregates, so a ratio or a distinct count is right at every grouping.
 
 import { quoteIdentifier, quoteName } from "../../api/quote.ts";
+import { nest, writeFrom, writeSelect } from "./clauses.ts";
+import { writeJourney } from "./journey.ts";
 import type { Key, Plan, Value } from "./plan.ts";
 import type { Field, Source } from "./source.ts";
 
-export function indent(sql: string): string {
-  // A line break inside a literal or a name is part of it.
-  return `  ${sql.replace(/'[^']*'|"[^"]*"|\n/g, (text) => (text === "\n" ? "\n  " : text))}`;
-}
-
-function writeFrom({ source, conditions }: Plan): string {
-  return `FROM ${quoteName(source)}${conditions.map(({ sql }, n) => `\n${n ? "  AND" : "WHERE"} ${sql}`).join("")}`;
-}
-
 function writeGrouped(plan: Plan, keys: Key[], values: Value[]): string {
-  const columns = [...keys, ...values].map(({ sql, name }) => (sql === quoteIdentifier(name) ? sql : `${sql} AS ${quoteIdentifier(name)}`));
-  return `SELECT ${columns.join(",\n       ")}\n${writeFrom(plan)}${keys.length > 0 ? `\nGROUP BY ${keys.map((_, n) => n + 1).join(", ")}` : ""}`;
+  return `${writeSelect([...keys, ...values])}\n${writeFrom(plan)}${keys.length > 0 ? `\nGROUP BY ${keys.map((_, n) => n + 1).join(", ")}` : ""}`;
 }
 
 export function writeAnswer(plan: Plan): string {
+  if (plan.journey) return writeJourney(plan);
   const { keys, values, top } = plan;
   const [all, ranking] = [writeGrouped(plan, keys, values), `\nORDER BY 2 DESC NULLS LAST, 1 LIMIT ${top}`];
   if (!top) return all;
@@ -26,18 +19,19 @@ export function writeAnswer(plan: Plan): string {
   // The leaders are measured over the whole range, not added up from its parts.
   const group = keys.find(({ grain }) => !grain)!;
   const [leaders, name] = [writeGrouped(plan, [group], [values[0]]) + ranking, quoteIdentifier(group.name)];
-  return `SELECT answer.* FROM (\n${indent(all)}\n) answer JOIN (\n${indent(leaders)}\n) leaders ON answer.${name} IS NOT DISTINCT FROM leaders.${name}`;
+  return `SELECT answer.* FROM ${nest(all)} answer JOIN ${nest(leaders)} leaders ON answer.${name} IS NOT DISTINCT FROM leaders.${name}`;
 }
 
 /** Positions of columns, negative for descending: by time, and then the largest first. */
-export function listOrder({ keys }: Plan): number[] {
+export function listOrder({ keys, journey }: Plan): number[] {
+  if (journey) return journey.kind === "paths" ? [1, -3, 2] : keys.map((_, n) => n + 1);
   return [...(keys[0]?.grain ? [1] : []), -keys.length - 1, ...keys.map((_, n) => n + 1)];
 }
 
 export function writeSorted(sql: string, order: number[]): string {
   const terms = order.filter((position, n) => order.findIndex((other) => Math.abs(other) === Math.abs(position)) === n)
     .map((position) => (position < 0 ? `${-position} DESC NULLS LAST` : position));
-  return `SELECT * FROM (\n${indent(sql)}\n) sorted${terms.length > 0 ? ` ORDER BY ${terms.join(", ")}` : ""}`;
+  return `SELECT * FROM ${nest(sql)} sorted${terms.length > 0 ? ` ORDER BY ${terms.join(", ")}` : ""}`;
 }
 
 export function writeRows(plan: Plan): string {
@@ -52,6 +46,17 @@ export function writeRowCount(plan: Plan): string {
 export function writeRemainingCounts({ source, conditions }: Plan): string {
   const counts = conditions.map((_, n) => `, count(*) FILTER (WHERE ${conditions.slice(0, n + 1).map(({ sql }) => sql).join(" AND ")})`);
   return `SELECT ARRAY[count(*)${counts.join("")}]::text[] AS counts FROM ${quoteName(source)}`;
+}
+
+/** The events that the most people have. */
+export function writeEventNames({ source, journey }: Plan): string {
+  const { event, person } = journey!;
+  return `SELECT ${event.sql}::text AS id FROM ${quoteName(source)} WHERE ${event.sql}::text <> '' GROUP BY 1 ORDER BY count(DISTINCT ${person.sql}) DESC, 1 LIMIT 500`;
+}
+
+/** The days from the first row to the last. */
+export function writeSpan(plan: Plan): string {
+  return `SELECT max(${plan.time!.sql})::date - min(${plan.time!.sql})::date AS days ${writeFrom(plan)}`;
 }
 
 /** The most frequent values that contain the text $1. */

@@ -26,13 +26,33 @@ export interface Question {
   title: string;
   format: string;
   goal: string;
+  /** Exchanges the places of two groupings in the chart. */
+  swaps: boolean;
+  /** `funnel`, `retention` or `paths`, which follow people and ignore `measures`. A funnel's breakdown is the first of `groups`. */
+  follow: string;
+  /** The fields that say who did what. */
+  person: string;
+  event: string;
+  steps: string[];
+  /** The longest time from a funnel's first step to its last. */
+  within: string;
+  /** The event that starts a cohort or a path, or ends a path that `isBackward`. */
+  anchor: string;
+  isBackward: boolean;
+  /** The event that counts as a return. */
+  comeback: string;
+  /** The periods of retention, or the steps of a path. */
+  depth: string;
 }
 
 export const GROUPS_MAX = 2;
+/** Positions have one digit, so that names such as `2: cart` sort as text. */
+export const STEPS_MAX = 9;
 
 export const BLANK: Question = {
   measures: [], groups: [], filters: [], time: "", grain: "", range: "", from: "", to: "", compares: false,
-  top: "", mark: "", title: "", format: "", goal: "",
+  top: "", mark: "", title: "", format: "", goal: "", swaps: false,
+  follow: "", person: "", event: "", steps: [], within: "", anchor: "", isBackward: false, comeback: "", depth: "",
 };
 
 export function formatQuestion(question: Question): string {
@@ -47,10 +67,10 @@ function isTextList(value: unknown): value is string[] {
 export function parseQuestion(text: string): Question | null {
   try {
     const question: Question = { ...BLANK, ...JSON.parse(text) };
-    const { measures, groups, filters } = question;
+    const { measures, groups, steps, filters } = question;
     const isValid = Object.entries(question).every(([key, value]) => typeof value === typeof BLANK[key as keyof Question])
-      && [measures, groups, ...filters.flatMap(({ field, op, values }) => [[field, op], values])].every(isTextList);
-    return isValid && measures.length > 0 && groups.length <= GROUPS_MAX ? question : null;
+      && [measures, groups, steps, ...filters.flatMap(({ field, op, values }) => [[field, op], values])].every(isTextList);
+    return isValid && measures.length > 0 && groups.length <= GROUPS_MAX && steps.length <= STEPS_MAX ? question : null;
   } catch {
     return null;
   }

@@ -20,6 +20,8 @@ export const RANGES: Record<string, [Grain, number, boolean, Grain]> = {
   year: ["year", 1, false, "month"], lastYear: ["year", 1, true, "month"],
 };
 
+export const COHORT_GRAINS: Grain[] = ["day", "week", "month", "quarter", "year"];
+
 export function listGrains({ type }: Field): Grain[] {
   return (Object.keys(GRAINS) as Grain[]).slice(type === "date" ? 1 : 0);
 }
@@ -28,6 +30,11 @@ export function listGrains({ type }: Field): Grain[] {
 export function chooseGrain(field: Field, first: string, last: string): Grain {
   const days = (Date.parse(last) - Date.parse(first)) / DAY_MS;
   return days <= 3 ? listGrains(field)[0] : days <= 120 ? "day" : days <= 500 ? "week" : days <= 5500 ? "month" : "year";
+}
+
+/** The grain that gives a readable number of cohorts in so many days. */
+export function chooseCohortGrain(days: number): Grain {
+  return days <= 21 ? "day" : days <= 150 ? "week" : days <= 750 ? "month" : days <= 2200 ? "quarter" : "year";
 }
 
 export function isDate(text: string): boolean {

@@ -22,7 +22,7 @@ export const zh: typeof en = {
   rowsBefore: (count) => `在此之前有 ${count} 行`,
 
   answer: "结果", unknown: "未知", mark: "图表类型", title: "标题", format: "数字格式", goalLine: "目标线", goal: "目标",
-  marks: { line: "折线图", bar: "柱状图", area: "面积图", donut: "环形图", heatmap: "热力图", kpi: "指标卡", table: "表格" },
+  marks: { line: "折线图", bar: "柱状图", area: "面积图", donut: "环形图", heatmap: "热力图", kpi: "指标卡", table: "表格", funnel: "漏斗图", cohort: "留存图", sankey: "桑基图" },
   formats: {
     "": "自动", number: "1,234", percent: "百分比", cny: "¥ 人民币", usd: "$ 美元", eur: "€ 欧元", gbp: "£ 英镑", bytes: "字节",
     duration: "秒",
@@ -32,6 +32,29 @@ export const zh: typeof en = {
   onlyFirst: (measure) => `图表只显示“${measure}”，其余各列见表格。`,
   showRows: "查看明细", rowsBehind: "明细", allRows: "全部明细", breakDown: "下钻到",
   rows: (count) => `共 ${count} 行`, currentRows: (count) => `本期共 ${count} 行`,
+
+  totals: "汇总", journeys: { funnel: "漏斗", retention: "留存", paths: "路径" },
+  follow: "用户行为", person: "用户", event: "事件", anyEvent: "任意事件", people: "人数",
+  steps: "步骤", step: "步骤", stepNumber: (n) => `第 ${n} 步`, addStep: "添加步骤", within: "转化窗口", noLimit: "不限",
+  ofPrevious: "较上一步", ofFirst: "较第一步", medianTime: "耗时中位数", noBreakdown: "不分组",
+  funnelOf: (first, last) => `从 ${first} 到 ${last}`,
+  firstEvent: "初始事件", comeback: "回访事件", periods: "期数", cohort: "同期群", retained: "留存率",
+  later: (grain) => `间隔（${grain}）`, lastPeriod: "每个同期群的最后一期可能尚未结束。",
+  direction: "方向", starting: "作为起点", ending: "作为终点", pathEvent: "路径事件", source: "从", target: "到",
+  pathsFrom: (event) => `${event} 之后的路径`, pathsTo: (event) => `${event} 之前的路径`,
+
+  showPeople: "查看用户", makeSegment: "存为分群", who: "人群", createSegment: "创建分群",
+  reached: "到达此步的用户", left: "在此步流失的用户", wholeCohort: "整个同期群",
+  returned: "本期回访的用户", stayedAway: "本期未回访的用户", passed: "经过此处的用户",
+  severalEvents: "这里合并了多个低频事件。请选择有名称的事件。",
+  members: "分群人数", strangers: (count) => `${count} 人不在实体表中`, keyField: "对应实体键的字段",
+  noEntity: "分群需要实体：一张每人一行、以单列为键的表。请先创建实体，再回到这里。",
+  openEntities: "前往实体", notLinked: "此字段与实体之间没有外键。请确认它保存的是实体的键。",
+  refreshHourly: "每小时更新成员", openSegment: "打开分群", startCampaign: "发起营销活动",
+
+  createAlert: "创建告警", alertMeasure: "指标", fireWhen: "触发条件", above: "高于", below: "低于", threshold: "阈值",
+  lookBack: "统计最近", checkEvery: "检查间隔", firesWithoutRows: "没有数据时也触发",
+  eachOf: (fields) => `${fields.join("、")} 的每个值单独监控。`, onlyRows: (filters) => `筛选：${filters.join("；")}`,
 
   copyLink: "复制链接", saveTitle: "保存为图表", saved: (name) => `已保存 ${name}`, savedAs: "已保存的图表：",
   replaces: "这将替换该图表。使用其他名称可另存一份。",
