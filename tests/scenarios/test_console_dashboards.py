@@ -158,12 +158,13 @@ class Dashboards(ConsoleTest):
         page = self.open("dashboards/public.board")
         page.get_by_role("link", name="Edit", exact=True).click()
         page.get_by_label("Title", exact=True).fill("It's new")
-        page.get_by_role("button", name="Add row").click()
+        page.get_by_role("button", name="Add chart").click()
         page.get_by_role("button", name="by_region").click()
         page.reload()
         panel = find_panel(page, "by_region")
-        panel.get_by_role("button", name="Move left").click()
-        panel.get_by_label("Width").select_option("8")
+        panel.get_by_role("button", name="Move by_region").press("ArrowUp")
+        for _ in range(2):
+            page.get_by_role("separator", name="Width of totals").press("ArrowLeft")
         panel.get_by_role("button", name="On click").click()
         page.get_by_role("combobox", name="On click").select_option("SET")
         page.get_by_role("button", name="Done").click()
@@ -174,7 +175,7 @@ class Dashboards(ConsoleTest):
             self.db.run("SHOW CREATE DASHBOARD board"),
             "CREATE DASHBOARD board (p_region text DEFAULT NULL OPTIONS (TABLE regions) LABEL 'Region')\n"
             "  WITH (title = 'It''s new')\n  COMMENT 'Kept'\n"
-            "AS ROW (totals, by_region WIDTH 8 ON CLICK SET p_region = x)",
+            "AS ROW (totals WIDTH 4, by_region WIDTH 8 ON CLICK SET p_region = x)",
         )
         stored = "SELECT time_zone, search_path FROM sys.dashboards WHERE name = 'board'"
         self.assertEqual(self.db.run(stored), "Asia/Tokyo|{shop}")
@@ -193,7 +194,7 @@ class Dashboards(ConsoleTest):
         page.get_by_role("button", name="Add chart").click()
         page.get_by_role("button", name="totals").click()
         page.get_by_role("button", name="Add filter").click()
-        page.get_by_role("button", name="Done").click()
+        page.get_by_role("button", name="p_region").click()
         page.get_by_role("button", name="Save").click()
         expect_total(page, 1250)
         listed = """SELECT refresh, parameter FROM sys.dashboards JOIN sys.dashboard_parameters USING (name)
@@ -206,6 +207,7 @@ class Dashboards(ConsoleTest):
         page = self.open("dashboards/public.Why%3F/edit")
         expect(page.get_by_role("region", name="Preview")).to_contain_text("1,250")
         page.get_by_role("button", name="Add filter").click()
+        page.get_by_role("button", name="Another parameter").click()
         page.get_by_label("Parameter").fill("p_region")
         page.get_by_role("button", name="Done").click()
         expect(page.get_by_text("No chart reads “p_region”")).to_be_visible()

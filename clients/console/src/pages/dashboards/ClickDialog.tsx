@@ -41,6 +41,12 @@ function writeClick({ action, target, parameter, source }: Click): string | null
   return target ? `ON CLICK ${action} ${quoteName(parseName(target))}${argument}` : null;
 }
 
+/** Whether the clause does nothing but set this filter. */
+export function setsOnly(clause: string, filter: string): boolean {
+  const { action, parameter } = parseClick(clause);
+  return action === "SET" && parameter === filter;
+}
+
 export function describeClick(clause: string): string {
   return t.clickActions[(/^ON CLICK (SET|REPLACE WITH|OPEN CHART|OPEN DASHBOARD)/.exec(clause)?.[1] as Action | undefined) ?? (clause ? "custom" : "none")];
 }
@@ -61,7 +67,7 @@ export function ClickDialog({ clause, draft, charts, onChange, onClose }: ClickD
   const hasTarget = action !== "none" && action !== "SET" && action !== "custom";
   const targets = action === "OPEN DASHBOARD" ? dashboards : charts;
   const listParameters = (target: string): string[] => targets.find((other) => formatName(other) === target)?.parameters.map(({ name }) => name) ?? [];
-  const parameters = action === "SET" ? draft.parameters.map(({ name }) => name) : listParameters(click.target);
+  const parameters = action === "SET" ? draft.parameters.map(({ name, label }) => [name, label || name] as const) : listParameters(click.target);
   const written = action === "custom" ? text.trim() : writeClick(click);
   const chooseAction = (chosen: Action): void => {
     setText(written ?? clause);
@@ -84,7 +90,7 @@ export function ClickDialog({ clause, draft, charts, onChange, onClose }: ClickD
         {action === "SET" && parameters.length === 0 && <Notice>{t.needsFilter}</Notice>}
         {(action === "SET" || hasTarget) && parameters.length > 0 && (
           <div class="field-row">
-            <SelectField label={t.parameter} value={click.parameter} options={hasTarget ? [["", t.noParameter], ...parameters] : parameters}
+            <SelectField label={hasTarget ? t.parameter : t.filter} value={click.parameter} options={hasTarget ? [["", t.noParameter], ...parameters] : parameters}
               onChange={(parameter) => setClick({ ...click, parameter })} />
             <TextField label={t.source} hint={t.sourceHint} disabled={!click.parameter} suggestions={["x", "y", "color", "facet"]} value={click.source}
               onChange={(source) => setClick({ ...click, source })} />

@@ -14,6 +14,7 @@ import { buildObjectHref } from "../../registry.ts";
 import { buildHref, route, useRoute } from "../../router.ts";
 import { useStore } from "../../store.ts";
 import { Button, ErrorBox, type MenuItem, Spinner, getChartOptions } from "../../ui/index.ts";
+import { AddFilterDialog } from "./AddFilterDialog.tsx";
 import { useDashboards } from "./catalog.ts";
 import { createHost, readAddress } from "./host.ts";
 import { t } from "./messages.ts";
@@ -53,6 +54,7 @@ export function DashboardPage({ name }: { name: QualifiedName }): JSX.Element {
   const dashboard = useDashboards(name).data?.[0];
   const isOverview = !useRoute().query.has("tab");
   const [isSharing, setSharing] = useState(false);
+  const [isAddingFilter, setAddingFilter] = useState(false);
   const saving = useAction();
   const save = (extension: string): Promise<void> => {
     const search = new URLSearchParams([...readAddress(), ...Object.entries({ ...getChartOptions(), theme: "light", scale: "2" })]);
@@ -66,6 +68,7 @@ export function DashboardPage({ name }: { name: QualifiedName }): JSX.Element {
   }
   const actions = dashboard && (
     <>
+      {dashboard.isOwner && isOverview && <Button icon="filter" onClick={() => setAddingFilter(true)}>{t.addFilter}</Button>}
       <Button icon="share" onClick={() => setSharing(true)}>{t.share}</Button>
       {dashboard.isOwner && <Button icon="edit" href={buildHref(["dashboards", formatName(name), "edit"])}>{common.edit}</Button>}
     </>
@@ -74,6 +77,7 @@ export function DashboardPage({ name }: { name: QualifiedName }): JSX.Element {
     <>
       <ObjectPage page="dashboards" kind="dashboard" name={name} title={dashboard?.title || undefined} isWide actions={actions} menuItems={menuItems}
         overview={() => <><ErrorBox error={saving.error} /><BoardView name={name} /></>} />
+      {isAddingFilter && <AddFilterDialog name={name} onClose={() => setAddingFilter(false)} />}
       {isSharing && dashboard && <ShareDialog dashboard={dashboard} onClose={() => setSharing(false)} />}
     </>
   );

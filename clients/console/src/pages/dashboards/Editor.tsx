@@ -1,4 +1,4 @@
-// Creates or edits a dashboard: its settings, filters and rows beside a preview.
+// Creates or edits a dashboard: its settings and filters, above its tiles.
 
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
@@ -7,25 +7,25 @@ import { type QualifiedName, displayName, formatName, parseName } from "../../ap
 import { common } from "../../i18n/index.ts";
 import { buildObjectHref, buildPageHref } from "../../registry.ts";
 import { navigate, useQueryParam } from "../../router.ts";
-import { Card, EmptyState, Loaded, NameField, Notice, PageLayout, SelectField, StatementForm, TextField, showToast } from "../../ui/index.ts";
+import { EmptyState, Loaded, NameField, Notice, PageLayout, SelectField, StatementForm, TextField, showToast } from "../../ui/index.ts";
 import { useUnsaved } from "../../ui/unsaved.tsx";
 import { isSameName, useCharts, useDashboards } from "./catalog.ts";
-import { type Draft, createDraft, replacePanels, writeStatement } from "./draft.ts";
+import { type Draft, createDraft, writeStatement } from "./draft.ts";
 import { FilterList } from "./FilterList.tsx";
 import { Layout } from "./Layout.tsx";
 import { t } from "./messages.ts";
-import { Preview } from "./Preview.tsx";
 import { isRead } from "./reach.ts";
+import { appendTile } from "./tiles.ts";
 
 function Settings({ draft, isNew, onChange }: { draft: Draft; isNew: boolean; onChange: (changes: Partial<Draft>) => void }): JSX.Element {
   const refresh = draft.refresh ?? "10 seconds";
   const refreshes = Object.entries({ ...t.refreshes, ...(refresh in t.refreshes ? {} : { [refresh]: refresh }) });
   return (
-    <Card title={t.settings}>
+    <div class="dashboards-settings">
       {isNew && <NameField value={draft} onChange={({ schema, name }) => onChange({ schema, name })} />}
       <TextField label={t.title} value={draft.title} onChange={(title) => onChange({ title })} />
       <SelectField label={t.updates} value={refresh} options={refreshes} onChange={(refresh) => onChange({ refresh })} />
-    </Card>
+    </div>
   );
 }
 
@@ -38,10 +38,10 @@ function Editor({ saved }: { saved: Draft | null }): JSX.Element {
     if (!added) return;
     const chart = parseName(added);
     const isShown = draft.rows.some(({ panels }) => panels.some((panel) => isSameName(panel.chart, chart)));
-    if (!isShown) change({ rows: replacePanels(draft.rows, draft.rows.length, [{ chart, width: null, onClick: "" }]) });
+    if (!isShown) change({ rows: appendTile(draft.rows, draft.rows.length, { chart }) });
     setAdded("");
   }, [added]);
-  const hasUnread = draft.rows.length > 0 && draft.parameters.some(({ name }) => !isRead(name, draft, charts ?? []));
+  const hasUnread = draft.rows.length > 0 && draft.parameters.some((parameter) => !isRead(parameter, draft, charts ?? []));
   const leave = (target: QualifiedName | null): void => {
     forget();
     navigate(target ? buildObjectHref("dashboard", target) : buildPageHref("dashboards"));
@@ -53,20 +53,13 @@ function Editor({ saved }: { saved: Draft | null }): JSX.Element {
   return (
     <>
       {notice}
-      <div class="dashboards-editor">
-        <div class="stack">
-          <Settings draft={draft} isNew={!saved} onChange={change} />
-          <Layout draft={draft} charts={charts} onChange={(rows) => change({ rows })} />
-          <FilterList draft={draft} charts={charts ?? []} onChange={(parameters) => change({ parameters })} />
-        </div>
-        <div class="stack">
-          <Preview draft={draft} saved={saved} charts={charts} />
-          <div class="dashboards-save">
-            <StatementForm statement={writeStatement(draft, !saved)} submitLabel={common.save} disabled={hasUnread} onDone={finish} onCancel={() => leave(saved)}>
-              {hasUnread && <Notice tone="danger">{t.cannotSaveUnread}</Notice>}
-            </StatementForm>
-          </div>
-        </div>
+      <Settings draft={draft} isNew={!saved} onChange={change} />
+      <FilterList draft={draft} charts={charts ?? []} onChange={change} />
+      <Layout draft={draft} saved={saved} charts={charts} onChange={(rows) => change({ rows })} />
+      <div class="dashboards-save">
+        <StatementForm statement={writeStatement(draft, !saved)} submitLabel={common.save} disabled={hasUnread} onDone={finish} onCancel={() => leave(saved)}>
+          {hasUnread && <Notice tone="danger">{t.cannotSaveUnread}</Notice>}
+        </StatementForm>
       </div>
     </>
   );

@@ -1,108 +1,165 @@
-// The rows of a draft: a picker for charts, and the widths, order and clicks of its panels.
+// The tiles of a draft as the dashboard will show them, to be added, moved and resized in place.
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { displayName, formatName } from "../../api/quote.ts";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { displayName } from "../../api/quote.ts";
 import { common } from "../../i18n/index.ts";
-import { Button, Card, Dialog, EmptyState, Icon, Notice, SearchField, SelectField, Spinner } from "../../ui/index.ts";
-import type { ChartInfo, PanelInfo, RowInfo } from "./catalog.ts";
+import { Button, Dialog, EmptyState, Icon } from "../../ui/index.ts";
+import { type ChartInfo, type PanelInfo, type RowInfo, computeShares } from "./catalog.ts";
 import { ClickDialog, describeClick } from "./ClickDialog.tsx";
-import { type Draft, hasValidWidths, movePanel, replacePanels, swapItems } from "./draft.ts";
+import type { Draft } from "./draft.ts";
+import { type Drop, type Pointer, findDrop, handleArrow, trackDrag } from "./drag.ts";
 import { t } from "./messages.ts";
 import { NoCharts } from "./Overview.tsx";
+import { Picker, type PickerItem } from "./Picker.tsx";
+import { usePreview } from "./Preview.tsx";
+import { TextDialog } from "./Text.tsx";
+import {
+  DEFAULT_HEIGHT, HEIGHT_MAX, type Origin, type Place, appendTile, changeTile, findNextPlace, hasRoom, listWidths, moveTile, removeTile, resizeRow, resizeTile,
+} from "./tiles.ts";
 
-const HEIGHTS = [120, 200, 260, 300, 400, 520];
-const WIDTHS = [2, 3, 4, 5, 6, 7, 8, 9, 10, 12];
-const DEFAULT_HEIGHT = 300;
+const HEIGHT_STEP_PX = 20;
 
-function ChartPicker({ charts, onPick, onClose }: { charts?: ChartInfo[]; onPick: (chart: ChartInfo) => void; onClose: () => void }): JSX.Element {
-  const [search, setSearch] = useState("");
-  const found = charts?.filter((chart) => `${displayName(chart)} ${chart.comment ?? ""}`.toLowerCase().includes(search.trim().toLowerCase()));
-  return (
-    <Dialog title={t.pickChart} onClose={onClose}>
-      <div class="dashboards-picker">
-        <SearchField label={common.search} value={search} onChange={setSearch} />
-        {!found && <Spinner />}
-        {found?.length === 0 && (search ? <EmptyState icon="search" title={common.noMatches} /> : <NoCharts />)}
-        {found?.map((chart) => (
-          <button key={formatName(chart)} type="button" onClick={() => onPick(chart)}>
-            <Icon name="chart" />
-            <strong class="truncate">{displayName(chart)}</strong>
-            <span class="muted truncate">{chart.comment}</span>
-          </button>
-        ))}
-      </div>
-    </Dialog>
-  );
+function nameTile({ chart }: PanelInfo): string {
+  return chart ? displayName(chart) : t.text;
 }
 
-interface PanelProps {
-  panel: PanelInfo;
-  onChange: (panel: PanelInfo) => void;
-  onMove: (step: 1 | -1) => void;
-  onRemove: () => void;
-  onEditClick: () => void;
+interface EdgeProps {
+  label: string;
+  /** The edge beside a tile, not that below a row. */
+  isVertical?: boolean;
+  value: number;
+  resize: (steps: number) => RowInfo[];
+  /** Gets the rows during a drag, and nothing at its end. */
+  onTry: (rows?: RowInfo[]) => void;
+  onChange: (rows: RowInfo[]) => void;
 }
 
-function PanelItem({ panel, onChange, onMove, onRemove, onEditClick }: PanelProps): JSX.Element {
-  const widths = [...new Set([...WIDTHS, panel.width ?? 12])].sort((a, b) => a - b).map((width): [string, string] => [String(width), `${width}/12`]);
-  const name = displayName(panel.chart);
-  return (
-    <div class="dashboards-panel" role="group" aria-label={name}>
-      <div>
-        <strong class="truncate" title={name}>{panel.chart.name}</strong>
-        <button type="button" class={panel.onClick ? "truncate is-set" : "truncate"} onClick={onEditClick}>{t.onClick} · {describeClick(panel.onClick)}</button>
-      </div>
-      <SelectField label={t.width} isLabelHidden value={String(panel.width ?? "")} options={[["", t.automatic], ...widths]}
-        onChange={(width) => onChange({ ...panel, width: width ? Number(width) : null })} />
-      <Button variant="quiet" isSmall icon="left" label={t.moveEarlier} onClick={() => onMove(-1)} />
-      <Button variant="quiet" isSmall icon="right" label={t.moveLater} onClick={() => onMove(1)} />
-      <Button variant="quiet" isSmall icon="close" label={common.remove} onClick={onRemove} />
-    </div>
-  );
-}
-
-export function Layout({ draft, charts, onChange }: { draft: Draft; charts?: ChartInfo[]; onChange: (rows: RowInfo[]) => void }): JSX.Element {
-  const { rows } = draft;
-  const [pickingRow, setPickingRow] = useState<number>();
-  const [clickPlace, setClickPlace] = useState<[number, number]>();
-  const changePanel = (index: number, position: number, panel: PanelInfo): void =>
-    onChange(rows.with(index, { ...rows[index], panels: rows[index].panels.with(position, panel) }));
-  const addChart = (index: number, { schema, name }: ChartInfo): void => {
-    onChange(replacePanels(rows, index, [...(rows[index]?.panels ?? []), { chart: { schema, name }, width: null, onClick: "" }]));
-    setPickingRow(undefined);
+function Edge({ label, isVertical, value, resize, onTry, onChange }: EdgeProps): JSX.Element {
+  const startDrag = (event: PointerEvent): void => {
+    const twelfth = (event.currentTarget as HTMLElement).closest(".dashboards-row")!.clientWidth / 12;
+    trackDrag(event, ({ right, down }) => {
+      const rows = resize(Math.round(isVertical ? right / twelfth : down / HEIGHT_STEP_PX));
+      onTry(rows);
+      return rows;
+    }, (rows) => {
+      onTry();
+      if (rows) onChange(rows);
+    });
   };
-  const renderRow = (row: RowInfo, index: number): JSX.Element => {
-    const height = row.height ?? DEFAULT_HEIGHT;
-    const heights = [...new Set([...HEIGHTS, height])].sort((a, b) => a - b).map((pixels): [string, string] => [String(pixels), `${pixels} px`]);
+  return (
+    <div class="dashboards-edge" role="separator" tabIndex={0} aria-label={label} aria-orientation={isVertical ? "vertical" : "horizontal"}
+      aria-valuenow={value} aria-valuemax={isVertical ? 12 : HEIGHT_MAX} onPointerDown={startDrag}
+      onKeyDown={(event) => handleArrow(event, ([right, down]) => onChange(resize(isVertical ? right : down)))} />
+  );
+}
+
+interface LayoutProps {
+  draft: Draft;
+  saved: Draft | null;
+  charts?: ChartInfo[];
+  onChange: (rows: RowInfo[]) => void;
+}
+
+export function Layout({ draft, saved, charts, onChange }: LayoutProps): JSX.Element {
+  const { rows } = draft;
+  const root = useRef<HTMLElement>(null);
+  const renderPreview = usePreview(draft, saved, charts);
+  const [resized, setResized] = useState<RowInfo[]>();
+  const [dragged, setDragged] = useState<Pointer & { tile: PanelInfo; drop: Drop }>();
+  const [moved, setMoved] = useState<Origin>();
+  const [pickingRow, setPickingRow] = useState<number>();
+  // A place below the last row is a new text.
+  const [edited, setEdited] = useState<Origin>();
+  // A tile that changes its row becomes a new element, which must get the focus back.
+  useLayoutEffect(() => {
+    if (moved) root.current!.querySelectorAll(".dashboards-row")[moved.row].querySelectorAll<HTMLElement>(".dashboards-grip")[moved.position].focus();
+  }, [moved]);
+
+  const move = (origin: Origin, target?: Place): void => {
+    if (!target) return;
+    const [changed, place] = moveTile(rows, origin, target);
+    onChange(changed);
+    setMoved(place);
+  };
+  const startMove = (event: PointerEvent, origin: Origin): void => trackDrag(event, (pointer) => {
+    const drop = findDrop(root.current!, rows, origin.row, pointer);
+    setDragged({ ...pointer, drop, tile: rows[origin.row].panels[origin.position] });
+    return drop;
+  }, (drop) => {
+    setDragged(undefined);
+    move(origin, drop);
+  });
+  const swapRows = (a: number, b: number): void => onChange(rows.with(a, rows[b]).with(b, rows[a]));
+  const close = (changed?: RowInfo[]): void => {
+    if (changed) onChange(changed);
+    setPickingRow(undefined);
+    setEdited(undefined);
+  };
+
+  const renderTile = (row: RowInfo, origin: Origin): JSX.Element => {
+    const { position } = origin;
+    const tile = row.panels[position];
+    const [name, width] = [nameTile(tile), listWidths(row)[position]];
+    const twins = row.panels.slice(0, position).filter((other) => nameTile(other) === name).length;
     return (
-      <div class="dashboards-row" role="group" aria-label={t.row(index + 1)}>
+      <div key={`${twins} ${name}`} class={tile === dragged?.tile ? "dashboards-tile is-dragged" : "dashboards-tile"} role="group" aria-label={name}
+        style={{ flexGrow: computeShares(row)[position] * 12 }}>
         <header>
-          <h3>{t.row(index + 1)}</h3>
-          <SelectField label={t.height} isLabelHidden value={String(height)} options={heights} onChange={(pixels) => onChange(rows.with(index, { ...row, height: Number(pixels) }))} />
-          <Button variant="quiet" isSmall icon="up" label={t.moveRowUp} disabled={index === 0} onClick={() => onChange(swapItems(rows, index, index - 1))} />
-          <Button variant="quiet" isSmall icon="down" label={t.moveRowDown} disabled={index === rows.length - 1} onClick={() => onChange(swapItems(rows, index, index + 1))} />
-          <Button variant="quiet" isSmall icon="plus" label={t.addChart} onClick={() => setPickingRow(index)} />
+          <button type="button" class="dashboards-grip" aria-label={t.move(name)} title={name} onPointerDown={(event) => startMove(event, origin)}
+            onKeyDown={(event) => handleArrow(event, (direction) => move(origin, findNextPlace(rows, origin, direction)))}>
+            <Icon name="menu" />
+            <span class="truncate">{resized ? `${width}/12 · ${row.height ?? DEFAULT_HEIGHT} px` : name}</span>
+          </button>
+          {tile.chart
+            ? <Button variant="quiet" isSmall icon="settings" label={`${t.onClick} · ${describeClick(tile.onClick)}`} onClick={() => setEdited(origin)} />
+            : <Button variant="quiet" isSmall icon="edit" label={common.edit} onClick={() => setEdited(origin)} />}
+          <Button variant="quiet" isSmall icon="close" label={common.remove} onClick={() => onChange(removeTile(rows, origin))} />
         </header>
-        {row.panels.map((panel, position) => (
-          <PanelItem key={formatName(panel.chart)} panel={panel} onChange={(changed) => changePanel(index, position, changed)}
-            onMove={(step) => onChange(movePanel(rows, index, position, step))} onEditClick={() => setClickPlace([index, position])}
-            onRemove={() => onChange(replacePanels(rows, index, row.panels.toSpliced(position, 1)))} />
-        ))}
-        {!hasValidWidths(row) && <Notice tone="warning">{t.tooWide}</Notice>}
+        {/* The chart is drawn again only once the drag has ended. */}
+        <div style={{ height: `${row.height ?? DEFAULT_HEIGHT}px` }}>{renderPreview(tile, rows[origin.row].height ?? DEFAULT_HEIGHT)}</div>
+        {position < row.panels.length - 1 && (
+          <Edge label={t.widthOf(name)} isVertical value={width} resize={(steps) => resizeTile(rows, origin, steps)} onTry={setResized} onChange={onChange} />
+        )}
       </div>
     );
   };
-  const clicked = clickPlace && rows[clickPlace[0]].panels[clickPlace[1]];
-  return (
-    <Card title={t.layout}>
-      {rows.map(renderRow)}
-      <Button icon="plus" onClick={() => setPickingRow(rows.length)}>{rows.length > 0 ? t.addRow : t.addChart}</Button>
-      {pickingRow !== undefined && <ChartPicker charts={charts} onPick={(chart) => addChart(pickingRow, chart)} onClose={() => setPickingRow(undefined)} />}
-      {clicked && (
-        <ClickDialog clause={clicked.onClick} draft={draft} charts={charts ?? []} onClose={() => setClickPlace(undefined)}
-          onChange={(onClick) => changePanel(...clickPlace, { ...clicked, onClick })} />
-      )}
-    </Card>
+  const renderRow = (row: RowInfo, index: number): JSX.Element => (
+    <div class="dashboards-row" role="group" aria-label={t.row(index + 1)}>
+      {row.panels.map((_, position) => renderTile(row, { row: index, position }))}
+      <div class="dashboards-row-actions">
+        <Button variant="quiet" isSmall icon="plus" label={t.addToRow} disabled={!hasRoom(row)} onClick={() => setPickingRow(index)} />
+        <Button variant="quiet" isSmall icon="up" label={t.moveRowUp} disabled={index === 0} onClick={() => swapRows(index, index - 1)} />
+        <Button variant="quiet" isSmall icon="down" label={t.moveRowDown} disabled={index === rows.length - 1} onClick={() => swapRows(index, index + 1)} />
+      </div>
+      <Edge label={t.heightOf(index + 1)} value={row.height ?? DEFAULT_HEIGHT} resize={(steps) => resizeRow(rows, index, steps * HEIGHT_STEP_PX)}
+        onTry={setResized} onChange={onChange} />
+    </div>
   );
+  const offerChart = ({ schema, name, comment }: ChartInfo): PickerItem => (
+    { icon: "chart", label: displayName({ schema, name }), note: comment ?? "", onPick: () => close(appendTile(rows, pickingRow!, { chart: { schema, name } })) }
+  );
+  const editedTile = edited && rows[edited.row]?.panels[edited.position];
+  return (
+    <section ref={root} class="dashboards-layout" aria-label={t.preview}>
+      {rows.length === 0 ? <EmptyState icon="dashboards" title={t.emptyPreview} /> : <p class="muted">{t.layoutHint}</p>}
+      {(resized ?? rows).map(renderRow)}
+      <div class="row">
+        <Button icon="chart" onClick={() => setPickingRow(rows.length)}>{t.addChart}</Button>
+        <Button icon="reports" onClick={() => setEdited({ row: rows.length, position: 0 })}>{t.addText}</Button>
+      </div>
+      <span class="visually-hidden" aria-live="polite">{moved && t.placed(moved.row + 1, moved.position + 1)}</span>
+      {dragged && <div class="dashboards-drop" style={writePixels(dragged.drop.line)} />}
+      {dragged && <div class="dashboards-ghost truncate" style={writePixels({ left: dragged.x, top: dragged.y })}>{nameTile(dragged.tile)}</div>}
+      {pickingRow !== undefined && <Dialog title={t.pickChart} onClose={() => close()}><Picker items={charts?.map(offerChart)} empty={<NoCharts />} /></Dialog>}
+      {edited && (editedTile?.chart
+        ? <ClickDialog clause={editedTile.onClick} draft={draft} charts={charts ?? []} onClose={() => close()} onChange={(onClick) => onChange(changeTile(rows, edited, { onClick }))} />
+        : <TextDialog initial={editedTile?.text ?? ""} onClose={() => close()}
+            onDone={(text) => close(editedTile ? changeTile(rows, edited, { text }) : appendTile(rows, edited.row, { chart: null, text }))} />)}
+    </section>
+  );
+}
+
+function writePixels(lengths: Record<string, number>): string {
+  return Object.entries(lengths).map(([name, pixels]) => `${name}: ${pixels}px`).join(";");
 }

@@ -9,6 +9,7 @@ import { buildHref, useQueryParam } from "../../router.ts";
 import { Badge, Button, DataTable, EmptyState, Loaded, PageLayout, SearchField, Tabs } from "../../ui/index.ts";
 import { type DashboardInfo, computeShares, useCharts, useDashboards } from "./catalog.ts";
 import { t } from "./messages.ts";
+import { ThemeButton } from "./ThemeDialog.tsx";
 
 const CHART_EXAMPLE = "CREATE CHART squares AS\nSELECT n, n * n AS square FROM generate_series(1, 12) n VISUALISE DRAW bar;";
 const SKETCHED_ROWS = 4;
@@ -29,7 +30,7 @@ function Sketch({ dashboard }: { dashboard: DashboardInfo }): JSX.Element {
 }
 
 function DashboardCard({ dashboard }: { dashboard: DashboardInfo }): JSX.Element {
-  const count = dashboard.rows.reduce((sum, row) => sum + row.panels.length, 0);
+  const count = dashboard.rows.flatMap(({ panels }) => panels).filter(({ chart }) => chart).length;
   return (
     <a class="card dashboards-card" href={buildObjectHref("dashboard", dashboard)}>
       <Sketch dashboard={dashboard} />
@@ -84,7 +85,7 @@ export function Overview(): JSX.Element {
     : <Button variant="primary" icon="plus" href={buildHref(["dashboards", "new"])}>{t.newDashboard}</Button>;
   return (
     <PageLayout title={common.pages.dashboards} description={t.description}
-      actions={<><SearchField label={common.search} value={search} onChange={setSearch} />{canCreate && create}</>}>
+      actions={<><SearchField label={common.search} value={search} onChange={setSearch} /><ThemeButton />{canCreate && create}</>}>
       <Tabs tabs={[
         { id: "dashboards", label: common.pages.dashboards, render: () => <DashboardList search={search} canCreate={canCreate} /> },
         { id: "charts", label: t.charts, render: () => <ChartList search={search} /> },

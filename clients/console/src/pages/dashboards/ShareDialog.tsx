@@ -35,7 +35,7 @@ function CopyField({ label, value }: { label: string; value: string }): JSX.Elem
 /** For each filter, the charts that a link would show without it. The server's description also covers charts that the role cannot list. */
 function SkippedCharts({ dashboard }: { dashboard: DashboardInfo }): JSX.Element {
   const { data } = useLoad(() => fetchDescription(createHost("dashboard", dashboard), readAddress()), [], { ignoresWrites: true });
-  const steps = data?.rows.flatMap(({ panels }) => panels.flatMap((panel) => panel.steps)) ?? [];
+  const steps = data?.rows.flatMap(({ panels }) => panels.flatMap((panel) => panel.steps ?? [])) ?? [];
   return (
     <>
       {data?.controls.map(({ name, label }) => {

@@ -4,6 +4,15 @@ import { type Loading, useLoad } from "../../api/hooks.ts";
 import type { QualifiedName } from "../../api/quote.ts";
 import { query } from "../../api/sql.ts";
 
+export interface Relation {
+  schema: string;
+  relation: string;
+}
+
+export interface BoundColumn extends Relation {
+  column: string;
+}
+
 export interface Parameter {
   name: string;
   type: string;
@@ -11,6 +20,9 @@ export interface Parameter {
   default: string;
   options: string;
   label: string;
+  /** Only a column filter has these. */
+  binding?: "values" | "range" | null;
+  columns?: BoundColumn[] | null;
 }
 
 export interface ChartInfo extends QualifiedName {
@@ -19,13 +31,19 @@ export interface ChartInfo extends QualifiedName {
   parameterText: string;
   /** The names of the parameters that its query uses. */
   reads: string[];
+  /** Those that its query names, by which a column filter reaches it. */
+  relations: Relation[];
   owner: string;
   isOwner: boolean;
   comment: string | null;
 }
 
+/** A tile. */
 export interface PanelInfo {
-  chart: QualifiedName;
+  /** Null for a text. */
+  chart: QualifiedName | null;
+  /** Markdown. */
+  text?: string | null;
   /** In twelfths; null shares what is left. */
   width: number | null;
   /** The ON CLICK clauses as SQL; empty if there are none. */
@@ -60,11 +78,11 @@ FROM sys.dashboards ${FILTER} ORDER BY 2, 3`;
 
 const PARAMETERS = `
 SELECT dashboard_id AS id, parameter AS name, type, coalesce(default_value, '') AS "default", coalesce(options, '') AS options,
-       coalesce(label, '') AS label
+       coalesce(label, '') AS label, binding, columns
 FROM sys.dashboard_parameters ${FILTER} ORDER BY position`;
 
 const PANELS = `
-SELECT dashboard_id AS id, row_number AS number, chart_schema AS schema, chart AS name, width, height, coalesce(on_click, '') AS "onClick"
+SELECT dashboard_id AS id, row_number AS number, chart_schema AS schema, chart AS name, text, width, height, coalesce(on_click, '') AS "onClick"
 FROM sys.dashboard_panels ${FILTER} ORDER BY row_number, position`;
 
 type Keyed<T> = T & { id: number };
@@ -72,8 +90,8 @@ type PanelRow = QualifiedName & Omit<PanelInfo, "chart"> & { number: number; hei
 
 function groupRows(panels: PanelRow[]): RowInfo[] {
   const rows: RowInfo[] = [];
-  for (const { number, height, schema, name, width, onClick } of panels) {
-    (rows[number - 1] ??= { height, panels: [] }).panels.push({ chart: { schema, name }, width, onClick });
+  for (const { number, height, schema, name, text, width, onClick } of panels) {
+    (rows[number - 1] ??= { height, panels: [] }).panels.push({ chart: text === null ? { schema, name } : null, text, width, onClick });
   }
   return rows;
 }
@@ -121,7 +139,8 @@ function parseParameters(text: string): Parameter[] {
 }
 
 const CHARTS = `
-SELECT schema_name AS schema, name, parameters AS "parameterText", read_parameters AS reads, owner, pg_has_role(owner, 'USAGE') AS "isOwner", comment
+SELECT schema_name AS schema, name, parameters AS "parameterText", read_parameters AS reads, coalesce(relations, '[]') AS relations,
+       owner, pg_has_role(owner, 'USAGE') AS "isOwner", comment
 FROM sys.charts ORDER BY 1, 2`;
 
 export function useCharts(): Loading<ChartInfo[]> {
@@ -132,8 +151,16 @@ export function useCharts(): Loading<ChartInfo[]> {
   return useLoad(load, []);
 }
 
-export function isSameName(a: QualifiedName, b: QualifiedName): boolean {
-  return a.schema === b.schema && a.name === b.name;
+export function isSameName(a: QualifiedName | null, b: QualifiedName): boolean {
+  return a?.schema === b.schema && a.name === b.name;
+}
+
+export function isSameRelation(a: Relation, b: Relation): boolean {
+  return a.schema === b.schema && a.relation === b.relation;
+}
+
+export function nameRelation({ schema, relation }: Relation): QualifiedName {
+  return { schema, name: relation };
 }
 
 /** Each panel's share of its row, as the server computes it. */
