@@ -8,6 +8,7 @@ import { buildEditorHref } from "../../registry.ts";
 import { buildHref, useQueryParam } from "../../router.ts";
 import { Badge, Button, DataTable, Loaded, RelativeTime, type Tab } from "../../ui/index.ts";
 import { Columns } from "./Columns.tsx";
+import { DashboardButton } from "./DashboardButton.tsx";
 import { t } from "./messages.ts";
 import { READABLE_COLUMNS, Rows, writeSelect } from "./Rows.tsx";
 
@@ -84,6 +85,7 @@ export function TablePage({ name, hasParts }: { name: QualifiedName; hasParts: b
       <>
         {canInsert && <Button icon="upload" href={buildHref(["tables", "upload"], { table: formatName(name) })}>{t.addRows}</Button>}
         <Button icon="sql" href={buildEditorHref(`SELECT * FROM ${quoteName(name)} LIMIT 100;`)}>{t.query}</Button>
+        <DashboardButton source={name} />
         <Button variant="primary" icon="explore" href={buildHref(["explore", formatName(name)])}>{common.pages.explore}</Button>
       </>
     } />

@@ -13,6 +13,7 @@ import { buildHref } from "../../router.ts";
 import {
   Button, Card, CheckboxField, DataTable, EmptyState, ErrorBox, Form, Loaded, NameField, Notice, PageLayout, SelectField, SqlCode, TextField, proposeName,
 } from "../../ui/index.ts";
+import { DashboardButton } from "./DashboardButton.tsx";
 import { type Format, type Options, type Report, detectFormat, loadFile, previewFile, proposeTableName } from "./files.ts";
 import { t } from "./messages.ts";
 
@@ -141,6 +142,7 @@ function LoadReport({ table, report, onAgain }: { table: QualifiedName; report: 
       <Card>
         <EmptyState icon="check" title={t.loaded(rowCount, displayName(table))}>
           <Button variant="primary" icon="explore" href={buildHref(["explore", formatName(table)])}>{common.pages.explore}</Button>
+          <DashboardButton source={table} />
           <Button icon="tables" href={buildObjectHref("table", table)}>{t.openTable}</Button>
           <Button onClick={onAgain}>{t.otherFile}</Button>
         </EmptyState>

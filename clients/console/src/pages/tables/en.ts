@@ -22,4 +22,9 @@ export const en = {
   openTable: "Open the table",
   rejected: (count: number) => `${count.toLocaleString("en")} rejected ${count === 1 ? "row" : "rows"}`,
   firstRejected: (count: number) => `Only the first ${count} are listed.`, reason: "Reason", content: "Row",
+  makeDashboard: "Make a dashboard", overviewOf: (name: string) => `${name} overview`,
+  rowCountMeasure: "Number of rows", functions: { sum: (column: string) => `Sum of ${column}`, avg: (column: string) => `Average of ${column}` },
+  measureBy: (measure: string, group: string, top?: number) => `${measure} by ${group}${top ? ` (top ${top})` : ""}`,
+  grains: { hour: "Hour", day: "Day", week: "Week", month: "Month", year: "Year" },
+  latestRows: (count: string) => `Latest rows (up to ${count})`, firstRows: (count: string) => `Rows (up to ${count})`,
 };

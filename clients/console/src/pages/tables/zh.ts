@@ -24,4 +24,9 @@ export const zh: typeof en = {
   openTable: "打开表",
   rejected: (count) => `${count.toLocaleString("zh")} 行被拒绝`,
   firstRejected: (count) => `仅列出前 ${count} 行。`, reason: "原因", content: "行内容",
+  makeDashboard: "生成仪表板", overviewOf: (name) => `${name} 概览`,
+  rowCountMeasure: "行数", functions: { sum: (column) => `${column} 总和`, avg: (column) => `${column} 平均值` },
+  measureBy: (measure, group, top) => `${measure}（按${group.replace(/^\w/, " $&")}${top ? `，前 ${top} 名` : ""}）`,
+  grains: { hour: "小时", day: "日", week: "周", month: "月", year: "年" },
+  latestRows: (count) => `最新数据（最多 ${count} 行）`, firstRows: (count) => `数据明细（最多 ${count} 行）`,
 };
