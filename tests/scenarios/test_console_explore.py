@@ -56,6 +56,10 @@ def normalise_rows(rows):
     return [[normalise(cell) for cell in row] for row in rows]
 
 
+def sort_rows(rows):
+    return sorted(rows, key=str)
+
+
 def read_table(page, name="Answer"):
     return normalise_rows(page.get_by_role("table", name=name).evaluate(READ_ROWS))
 
@@ -90,7 +94,7 @@ class ExploreTest(ConsoleTest):
         self.assert_rows(lambda: read_table(page, name), sql)
 
     def assert_chart(self, page, sql):
-        self.assert_rows(lambda: read_chart(page), sql, lambda rows: sorted(rows, key=str))
+        self.assert_rows(lambda: read_chart(page), sql, sort_rows)
 
 
 class Asking(ExploreTest):
@@ -186,6 +190,39 @@ class Asking(ExploreTest):
             f"""SELECT to_char(placed_at, 'YYYY'), city, avg(amount) FROM orders WHERE coalesce(city, '') IN ({leaders})
                 GROUP BY 1, 2 ORDER BY 1, 3 DESC""",
         )
+
+    def test_pivot_table_and_swapped_axes(self):
+        page = self.open(build_path(measures=["avg:id"], groups=["props->cart->items", "props->channel"]))
+        cells = "SELECT props#>>'{cart,items}' AS items, props->>'channel' AS channel, id FROM orders"
+        for mark, channel in ("Bar", "color"), ("Heatmap", "y"):
+            choose(page, "Chart type", mark)
+            page.get_by_label("Swap the axes").check()
+            page.locator(f'figure [data-x="app"][data-{channel}="3"]').click()
+            count = self.db.run(f"SELECT count(*) FROM ({cells}) c WHERE items = '3' AND channel = 'app'")
+            expect(page.get_by_role("dialog")).to_contain_text(f"Rows: {count}")
+            click(page, "Close")
+
+        def assert_pivot(rows, columns, values, order="1"):
+            expect(page.get_by_role("columnheader")).to_have_text([re.compile(rows), *values])
+            counts = ", ".join(f"nullif(count(*) FILTER (WHERE {columns} = '{value}'), 0)" for value in values)
+            sql = f"SELECT {rows}, {counts} FROM ({cells} WHERE id < 24) c GROUP BY 1 ORDER BY {order}"
+            self.assert_rows(lambda: read_table(page, "Number of rows"), sql, list if order != "1" else sort_rows)
+            return sql
+
+        self.db.run("DELETE FROM orders WHERE id >= 24")
+        choose(page, "Measure 1", "Number of rows")
+        choose(page, "Chart type", "Pivot table")
+        assert_pivot("channel", "items", list("01234"))
+        page.get_by_label("Swap the axes").uncheck()
+        assert_pivot("items", "channel", ["app", "shop", "web"])
+        click(page, "props.cart.items")
+        click(page, "props.cart.items")
+        sql = assert_pivot("items", "channel", ["app", "shop", "web"], "1 DESC")
+        click(page, "Save as chart")
+        click(page, "Save")
+        page.get_by_role("link", name="Number of rows by").click()
+        expect(page).to_have_url(re.compile("/dashboards/chart/"))
+        self.assert_chart(page, sql)
 
     def test_a_long_top_list_has_all_its_bars(self):
         page = self.open(build_path(measures=["sum:amount"], groups=["id"], top="50"), width=390)
@@ -369,7 +406,8 @@ class GoingDeeper(ExploreTest):
             time | {"range": "days90", "compares": True},
         ]:
             page = self.open(build_path(goal="5", format="number", **question))
-            for mark in page.get_by_label("Chart type").locator("option").all_text_contents():
+            # A pivot table is no picture, and has a test of its own.
+            for mark in page.get_by_label("Chart type").locator("option:not([value=pivot])").all_text_contents():
                 with self.subTest(question=question, mark=mark):
                     choose(page, "Chart type", mark)
                     drawn = {"Heatmap": "Heat map", "Big number": "Key figure"}.get(mark, mark)
@@ -582,6 +620,7 @@ class Looks(ExploreTest):
         )
         self.check_looks(build_path(tab="table", **question, compares=True, format="cny"), name="explore-table")
         self.check_looks(build_path(**question | {"range": "custom", "to": "1999-01-01"}), name="explore-empty")
+        self.check_looks(build_path(**question, groups=["props->channel"], mark="pivot"), name="explore-pivot")
         self.check_looks(split, open_mark, "explore-rows")
         self.check_looks(
             split, lambda page, _: page.get_by_role("button", name=re.compile("Save as|保存为")).click(), "explore-save"

@@ -9,7 +9,7 @@ import re
 
 from console import click
 from playwright.sync_api import expect
-from test_console_explore import MARKUP, ExploreTest, build_path, choose, download, find_filter, read_table
+from test_console_explore import MARKUP, ExploreTest, build_path, choose, download, find_filter, read_chart, read_table
 
 # 120 people do something about every 19 hours, for up to 40 days. Five of them are not in `people`.
 VISITS = """
@@ -187,7 +187,7 @@ class Funnels(JourneyTest):
         page = self.open("explore/public.visits")
         for tab in "Funnel", "Retention", "Paths":
             click(page, tab, "tab")
-            expect(page.locator(".explore-answer :is(figure, .empty)")).to_be_visible()
+            expect(page.get_by_text("This table has no rows")).to_be_visible()
             self.check_page(page, f"explore-empty-{tab}")
 
 
@@ -246,6 +246,32 @@ class Paths(JourneyTest):
                     click(page, "Close")
 
 
+class Dashboards(JourneyTest):
+    def test_a_column_filter_reaches_each_kind(self):
+        questions = {
+            "funnel": {"steps": STEPS, "groups": ["device"], "top": "3"},
+            "retention": {"anchor": "cart", "comeback": "buy", "grain": "week"},
+            "paths": {"anchor": "view"},
+        }
+        self.db.run("CREATE VIEW phones AS SELECT * FROM visits WHERE device = 'phone'")
+        expected = []
+        for kind, question in questions.items():
+            page = self.open(build_journey(kind, "phones", **question))
+            expected.append(read_chart(page))
+            page.goto(self.build_url(build_journey(kind, **question)))
+            click(page, "Save as chart")
+            page.get_by_label("Name", exact=True).fill(f"my_{kind}")
+            click(page, "Save")
+            click(page, f"my_{kind}", "link")
+            page.get_by_role("main").get_by_role("link", name="Explore").click()
+            expect(page.get_by_role("tab", name=kind.title())).to_have_attribute("aria-selected", "true")
+            self.assertNotEqual(read_chart(page), expected[-1])
+        self.db.run("""CREATE DASHBOARD all_three (p_device VALUES OF (visits.device) DEFAULT 'phone') AS
+                       ROW (my_funnel, my_retention, my_paths)""")
+        page = self.open("dashboards/public.all_three")
+        self.assertEqual([read_chart(page.locator(".board-card").nth(n)) for n in range(3)], expected)
+
+
 class Segments(JourneyTest):
     def test_behind_a_bar_through_a_foreign_key_or_the_entity_itself(self):
         self.db.run(f"""{ENTITY}; CREATE TABLE shops (id int PRIMARY KEY); CREATE ENTITY a_shop ON shops;
@@ -264,6 +290,25 @@ class Segments(JourneyTest):
             self.create_segment(page, value.lower(), sql)
             click(page, "Open the segment", "link")
             expect(page.get_by_role("heading", name=value.lower())).to_be_visible()
+
+
+class Privileges(JourneyTest):
+    def test_a_reader_counts_people_and_an_analyst_keeps_them(self):
+        self.db.run(f"{ENTITY}; CREATE ROLE ann LOGIN PASSWORD 'an analyst password'; GRANT SELECT ON visits TO ann")
+        self.db.run("ALTER ROLE sightline PASSWORD 'a superuser password'")
+        page = self.open(build_journey("funnel", steps=STEPS), login=("ann", "an analyst password"))
+        page.locator('figure [data-x="3: buy"]').click()
+        buyers = f"SELECT user_id FROM {write_levels(STEPS)} WHERE level = 3"
+        self.assert_people(page, buyers)
+        expect(page.get_by_role("dialog").get_by_role("button")).to_have_count(1)
+        self.db.run("GRANT CREATE ON SCHEMA public TO ann; GRANT SELECT ON people TO ann")
+        self.db.run("GRANT USAGE ON ENTITY customer TO ann")
+        page.reload()
+        self.create_segment(page, "buyers", f"{buyers} AND user_id <= 115")
+        click(page, "Close")
+        click(page, "Totals", "tab")
+        click(page, "Create an alert")
+        expect(page.get_by_role("group", name="Backtest").get_by_role("img")).to_be_visible()
 
 
 class Looks(JourneyTest):

@@ -10,13 +10,14 @@ import { ignoreEnter, useDraft } from "../../automation/Editor.tsx";
 import { words } from "../../automation/messages.ts";
 import { ChannelsField } from "../../automation/pickers.tsx";
 import { readTrigger, writeTrigger } from "../../automation/trigger.tsx";
+import { cutName } from "../../object/columns.ts";
 import { buildObjectHref } from "../../registry.ts";
 import { navigate } from "../../router.ts";
 import { CheckboxField, NameField, SelectField, StatementDialog, TextField, proposeName, showToast } from "../../ui/index.ts";
 import { isNumber } from "./condition.ts";
 import { listOptions } from "./form.tsx";
 import { t } from "./messages.ts";
-import { type Plan, createPlan, shortenName } from "./plan.ts";
+import { type Plan, createPlan } from "./plan.ts";
 import { writeAnswer } from "./queries.ts";
 import { type Field, listMeasures } from "./source.ts";
 
@@ -51,7 +52,7 @@ export function AlertDialog({ plan: { source, question, time: chosenTime }, onCl
   const [trigger, keys] = [readTrigger(`EVERY '${interval}'`), groups.map(quoteIdentifier).join(", ")];
   const condition = `${quoteIdentifier(value.name)} ${draft.op} ${isNumber(draft.threshold) ? draft.threshold : ""}`;
   const onNoData = draft.firesWithoutRows ? "FIRING" : "OK";
-  const name = typed ?? proposeName(shortenName(t.describe([value.name], groups, 0)).trim());
+  const name = typed ?? proposeName(cutName(t.describe([value.name], groups, 0), 63));
   const clauses = {
     trigger: writeTrigger(trigger), keys: keys && `KEYED BY (${keys})`, condition: `WHEN ${condition} THEN WARNING`, onNoData: `ON NO DATA ${onNoData}`,
     channels: writeClause("NOTIFY", draft.channels.join(", ")),

@@ -38,8 +38,9 @@ function NoRows({ plan, counts, onChange }: PlanProps & { counts: string[] }): J
 export function Answer<R = Row>({ plan, sql, isEmpty, debounceMs, onChange, children }: AnswerProps<R>): JSX.Element {
   const load = async (signal: AbortSignal): Promise<Result<R> & { asked: Plan; counts?: string[] }> => {
     const result = await query<R>(sql!, [], signal);
-    // Without groups there is always one row.
-    const mayBeEmpty = plan.keys.length > 0 ? isEmpty(result.rows) : plan.conditions.length > 0;
+    // Without groups there is always one row, and a funnel always has its steps.
+    const isOneFunnel = plan.journey?.kind === "funnel" && !plan.journey.breakdown;
+    const mayBeEmpty = isOneFunnel || (plan.keys.length > 0 ? isEmpty(result.rows) : plan.conditions.length > 0);
     const counts = mayBeEmpty ? (await query<{ counts: string[] }>(writeRemainingCounts(plan), [], signal)).rows[0].counts : undefined;
     return { ...result, asked: plan, counts };
   };

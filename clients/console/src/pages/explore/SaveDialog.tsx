@@ -7,11 +7,12 @@ import { type QualifiedName, displayName, formatName, quoteName } from "../../ap
 import { PrintedDefinition, writeClause } from "../../automation/definition.ts";
 import { common } from "../../i18n/index.ts";
 import { findObject } from "../../object/catalog.ts";
+import { cutName } from "../../object/columns.ts";
 import { buildHref, changeHref, navigate } from "../../router.ts";
 import { NameField, Notice, SelectField, StatementDialog, proposeName, showToast } from "../../ui/index.ts";
 import { proposeTitle } from "./drawing.ts";
 import { t } from "./messages.ts";
-import { type Plan, shortenName } from "./plan.ts";
+import type { Plan } from "./plan.ts";
 import { readSavedQuestion, writeChartQuery } from "./saved.ts";
 
 const DASHBOARDS = "SELECT schema_name AS schema, name, title FROM sys.dashboards WHERE pg_has_role(owner, 'USAGE') ORDER BY 1, 2";
@@ -24,7 +25,7 @@ interface SaveDialogProps {
 }
 
 export function SaveDialog({ plan, chart, onClose }: SaveDialogProps): JSX.Element {
-  const [name, setName] = useState(chart ?? proposeName(shortenName(plan.question.title || proposeTitle(plan)).trim()));
+  const [name, setName] = useState(chart ?? proposeName(cutName(plan.question.title || proposeTitle(plan), 63)));
   const [dashboard, setDashboard] = useState("");
   const dashboards = useQuery<QualifiedName & { title: string | null }>(DASHBOARDS).data?.rows ?? [];
   const saved = useLoad(chart ? (signal) => findObject("chart", chart, signal) : null, [chart], { ignoresWrites: true });

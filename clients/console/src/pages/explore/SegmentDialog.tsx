@@ -8,6 +8,7 @@ import { type QualifiedName, displayName, formatName, quoteIdentifier, quoteName
 import { words } from "../../automation/messages.ts";
 import { formatNumber } from "../../i18n/format.ts";
 import { common } from "../../i18n/index.ts";
+import { cutName } from "../../object/columns.ts";
 import { buildObjectHref } from "../../registry.ts";
 import { buildHref } from "../../router.ts";
 import { Button, CheckboxField, Dialog, ErrorBox, Loaded, NameField, Notice, SelectField, Stat, StatementForm, proposeName } from "../../ui/index.ts";
@@ -17,7 +18,6 @@ import { listOptions } from "./form.tsx";
 import { guessPerson } from "./guesses.ts";
 import type { Audience } from "./journey.ts";
 import { t } from "./messages.ts";
-import { shortenName } from "./plan.ts";
 import { type Field, type Source, listGroupFields } from "./source.ts";
 
 interface SegmentDialogProps {
@@ -67,7 +67,7 @@ function SegmentForm({ source, title, person: given, listAudiences, entities, on
     const advice = <><Notice>{t.noEntity}</Notice><div class="row"><Button icon="segments" href={buildHref(["segments"], { tab: "entities" })}>{t.openEntities}</Button></div></>;
     return <>{summary}{getCaller().writableSchemas.length > 0 && advice}</>;
   }
-  const name = typed ?? proposeName(shortenName([title, audience.label].filter(Boolean).join(" · ")).trim());
+  const name = typed ?? proposeName(cutName([title, audience.label].filter(Boolean).join(" · "), 63));
   const statement = `CREATE SEGMENT ${quoteName(name)} ON ${quoteName(entity)}${refreshes ? " REFRESH EVERY '1 hour'" : ""}\nAS ${members}`;
   return (
     <StatementForm statement={name.name.trim() ? statement : null} submitLabel={t.createSegment} onCancel={onClose} onDone={() => onDone(name)}>

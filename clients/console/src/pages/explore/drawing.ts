@@ -21,7 +21,7 @@ export function listMarks({ keys, values, journey }: Plan): Mark[] {
   const offers: [Mark, boolean][] = [
     ["line", hasTime && !(isSplit && isAdditive)], ["bar", true], ["line", hasTime || keys[0].field.kind === "number"],
     ["area", hasTime && (isSingle || (isSplit && isAdditive))], ["donut", !hasTime && isSingle && isAdditive],
-    ["heatmap", isSplit], ["kpi", hasTime && isSingle], ["table", true],
+    ["heatmap", isSplit], ["kpi", hasTime && isSingle], ["table", true], ["pivot", isSplit],
   ];
   return [...new Set(offers.filter(([, fits]) => fits).map(([mark]) => mark))];
 }
@@ -31,8 +31,22 @@ export function chooseMark(plan: Plan): Mark {
   return marks.find((mark) => mark === plan.question.mark) ?? marks[0];
 }
 
+function isTable(mark: Mark): boolean {
+  return mark === "table" || mark === "pivot";
+}
+
 export function takesGoal(mark: Mark): boolean {
   return mark === "line" || mark === "bar" || mark === "area";
+}
+
+/** Colours and lines cannot stand for times, so with a time only the marks with two axes of labels can. */
+export function canSwap(plan: Plan): boolean {
+  const [mark, { keys, journey }] = [chooseMark(plan), plan];
+  return !journey && keys.length > 1 && (mark === "heatmap" || mark === "pivot" || (mark === "bar" && !keys[0].grain));
+}
+
+function isSwapped(plan: Plan): boolean {
+  return plan.question.swaps && canSwap(plan);
 }
 
 /** The channel of each key. */
@@ -41,12 +55,13 @@ export function listChannels(plan: Plan): string[] {
   if (mark === "cohort") return ["y", "x"];
   if (mark === "sankey") return ["source", "target"];
   if (plan.journey) return [mark === "bar" ? "color" : "facet", "x"].slice(-plan.keys.length);
-  return ["x", mark === "heatmap" ? "y" : "color", "facet"].slice(0, plan.keys.length);
+  const axes = ["x", mark === "heatmap" ? "y" : "color"];
+  return [...(isSwapped(plan) ? axes.reverse() : axes), "facet"].slice(0, plan.keys.length);
 }
 
 /** Whether the picture has room for only the first value: its colours stand for a group. */
 export function omitsValues(plan: Plan): boolean {
-  return !plan.journey && plan.keys.length > 1 && plan.values.length > 1 && chooseMark(plan) !== "table";
+  return !plan.journey && plan.keys.length > 1 && plan.values.length > 1 && !isTable(chooseMark(plan));
 }
 
 /** How many bars a top list asks for, or 0. By itself, chart() would sum all but the first dozen. */
@@ -80,6 +95,7 @@ function listMappings(plan: Plan, mark: Mark): string[] {
 
 function listLayers(plan: Plan, mark: Mark): string[] {
   const { keys, values, compares } = plan;
+  if (mark === "pivot") return [`mark => 'table', table_pivot => ${quoteLiteral(keys[isSwapped(plan) ? 0 : 1].name)}`];
   if (mark !== "line" || !compares || keys.length > 1 || values.length > 2) return [[`mark => '${mark}'`, ...listMappings(plan, mark)].join(", ")];
   return values.map((value, n) => `draw => 'line', ${writeMapping("x", keys[0])}, ${writeMapping("y", value)}${n ? ", linetype => 'dashed'" : ""}`);
 }
@@ -96,5 +112,5 @@ export function writeChartArguments(plan: Plan, display: Record<string, string |
     ...listLayers(plan, mark),
     ...(takesGoal(mark) && isNumber(question.goal) ? [`place => 'rule', y => ${question.goal}, label => ${quoteLiteral(t.goal)}`] : []),
   ];
-  return `${nest(mark === "table" || plan.journey ? writeSorted(writeAnswer(plan), listOrder(plan)) : writeAnswer(plan))}, ${lines.join(",\n  ")}`;
+  return `${nest(isTable(mark) || plan.journey ? writeSorted(writeAnswer(plan), listOrder(plan)) : writeAnswer(plan))}, ${lines.join(",\n  ")}`;
 }

@@ -22,7 +22,11 @@ export const en = {
   rowsBefore: (count: string) => `Rows before it: ${count}`,
 
   answer: "Answer", unknown: "Unknown", mark: "Chart type", title: "Title", format: "Number format", goalLine: "Goal line", goal: "Goal",
-  marks: { line: "Line", bar: "Bar", area: "Area", donut: "Donut", heatmap: "Heatmap", kpi: "Big number", table: "Table", funnel: "Funnel", cohort: "Cohorts", sankey: "Flows" },
+  marks: {
+    line: "Line", bar: "Bar", area: "Area", donut: "Donut", heatmap: "Heatmap", kpi: "Big number", table: "Table",
+    pivot: "Pivot table", funnel: "Funnel", cohort: "Cohorts", sankey: "Flows",
+  },
+  swap: "Swap the axes",
   formats: {
     "": "Automatic", number: "1,234", percent: "Percent", cny: "¥ CNY", usd: "$ USD", eur: "€ EUR", gbp: "£ GBP", bytes: "Bytes",
     duration: "Seconds",

@@ -4,6 +4,7 @@ import { describeOperator } from "../../comparison/controls.tsx";
 import { terms } from "../../comparison/messages.ts";
 import { type Comparison, isComplete } from "../../comparison/model.ts";
 import { translateValue } from "../../i18n/index.ts";
+import { claimName } from "../../object/columns.ts";
 import { writeCondition } from "./condition.ts";
 import { t } from "./messages.ts";
 import type { Question } from "./question.ts";
@@ -75,19 +76,9 @@ function demand<T>(found: T | undefined, id: string): T {
   return found;
 }
 
-/** The server cuts an identifier at 63 bytes. */
-export function shortenName(text: string, bytes = 63): string {
-  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
-}
-
 function createNamer(): (label: string) => string {
   const taken = new Set<string>();
-  return (label) => {
-    let name = shortenName(label) || "?";
-    for (let n = 2; taken.has(name); n++) name = `${shortenName(label, 59)} ${n}`;
-    taken.add(name);
-    return name;
-  };
+  return (label) => claimName(label, taken);
 }
 
 function describeComparison({ label, kind }: Field, { op, values }: Comparison): string {

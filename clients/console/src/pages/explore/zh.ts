@@ -22,7 +22,11 @@ export const zh: typeof en = {
   rowsBefore: (count) => `在此之前有 ${count} 行`,
 
   answer: "结果", unknown: "未知", mark: "图表类型", title: "标题", format: "数字格式", goalLine: "目标线", goal: "目标",
-  marks: { line: "折线图", bar: "柱状图", area: "面积图", donut: "环形图", heatmap: "热力图", kpi: "指标卡", table: "表格", funnel: "漏斗图", cohort: "留存图", sankey: "桑基图" },
+  marks: {
+    line: "折线图", bar: "柱状图", area: "面积图", donut: "环形图", heatmap: "热力图", kpi: "指标卡", table: "表格",
+    pivot: "透视表", funnel: "漏斗图", cohort: "留存图", sankey: "桑基图",
+  },
+  swap: "交换行列",
   formats: {
     "": "自动", number: "1,234", percent: "百分比", cny: "¥ 人民币", usd: "$ 美元", eur: "€ 欧元", gbp: "£ 英镑", bytes: "字节",
     duration: "秒",
