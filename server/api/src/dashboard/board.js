@@ -60,7 +60,8 @@ export async function fetchDescription(host, address) {
  */
 function createTextTile(html, height) {
   const tile = createElement("div", { className: "board-card board-text", tabIndex: 0, innerHTML: html });
-  tile.style.height = `${height}px`;
+  // It stretches with its row, but its text does not stretch the row.
+  Object.assign(tile.style, { contain: "size", minHeight: `${height}px` });
   // A signed address must not reach the other site.
   for (const link of tile.querySelectorAll("a")) Object.assign(link, { target: "_blank", rel: "noreferrer" });
   return tile;
