@@ -96,11 +96,12 @@ class Making(FirstDashboardTest):
 
     def test_a_view_and_metrics(self):
         self.db.run(f"""{ORDERS};
-            CREATE VIEW gifts AS SELECT city, amount FROM orders WHERE gift;
+            CREATE VIEW gifts AS SELECT city, amount, contact AS "E-mail address" FROM orders WHERE gift;
             CREATE METRICS sales ON orders TIME day DIMENSIONS (city LABEL 'Town')
             MEASURES (sum(amount) AS revenue FORMAT 'cny' LABEL '营收', count(DISTINCT "userId") AS buyers)""")
         page = self.make("view/public.gifts")
         self.assertEqual(read_chart(page, "Sum of amount")[0][-1], self.db.run("SELECT sum(amount) FROM gifts"))
+        self.assertNotIn("mail", self.db.run("SELECT definition FROM sys.objects"))
         page = self.make("view/public.sales")
         self.assertEqual(
             self.list_titles("sales overview"),
@@ -153,6 +154,16 @@ class Making(FirstDashboardTest):
         expect(page.get_by_role("button", name=f"{MARKUP} */: a3")).to_be_visible()
         count = f"""SELECT count(*) FROM "My shop".{table} WHERE "{markup}" = 'a3'"""
         self.assertEqual(read_chart(page, "行数")[0][-1], self.db.run(count))
+
+    def test_a_failure_is_shown(self):
+        self.db.run("CREATE VIEW broken AS SELECT 1 / (n - 2) AS amount FROM generate_series(1, 3) n")
+        self.allow_status(400)
+        page = self.open("tables/view/public.broken")
+        click(page, MAKE)
+        expect(page.get_by_role("dialog")).to_contain_text("Division by zero")
+        click(page, "Close")
+        expect(page.get_by_role("button", name=MAKE)).to_be_enabled()
+        self.assertEqual(self.db.run("SELECT count(*) FROM sys.objects"), "0")
 
     def test_looks(self):
         self.db.run(ORDERS)

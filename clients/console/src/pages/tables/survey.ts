@@ -41,7 +41,7 @@ const DAY_MS = 86_400_000;
 
 // These match a name in lower case, with spaces between its words.
 const IDENTIFIER = /\b(u?u?id|no|nr|key|code|sku|zip|zipcode|postcode|lat|lon|lng|latitude|longitude)\b|\b(number|year|month|hour|version)$|[号码]$|[经纬]度|^年$|[年月]份/;
-const PERSONAL = /\b(e?mail|phone|mobile|ssn|passport|password|birth\w*|(first|last|full) name)\b|邮箱|电话|手机号|身份证|姓名|密码|生日/;
+const PERSONAL = /\b(e?mail|phone|mobile|ssn|passport|password|birth(day| ?date)?|(first|last|full) name)( address| number| no| hash)?$|邮箱|电话|手机号|身份证|姓名|密码|生日/;
 const AMOUNT = /\b(amount|revenue|sales|total|costs?|profit|spend|qty|quantity|count|units|clicks|views|visits)\b|额|数量|销量|收入|营收|成本|利润|费用|[次人]数/;
 const STATISTIC = /\b(avg|average|mean|median|rate|ratio|per|percent|unit)\b|[率均比]/;
 
