@@ -64,7 +64,9 @@ pub(crate) const FORMAT_SHREDDING: u32 = 15;
 pub(crate) const FORMAT_MOVES: u32 = 16;
 /// The format with metrics.
 pub(crate) const FORMAT_METRICS: u32 = 17;
-const FORMAT_VERSION: u32 = FORMAT_METRICS;
+/// The format with deliveries, and the column filters and text tiles of dashboards.
+pub(crate) const FORMAT_DELIVERIES: u32 = 18;
+const FORMAT_VERSION: u32 = FORMAT_DELIVERIES;
 const FORMAT_NAME: &str = "sightline data directory, format";
 pub(crate) const COMPUTE_MARKER: &str = "COMPUTE";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.

@@ -311,6 +311,26 @@ class Sending(CampaignTest):
         self.assertEqual({pair for pair, left in replies.items() if left}, {(3, "a")})
         self.assertEqual(len({message.id for message in self.receiver.messages}), 8)
 
+    def test_markdown_is_mailed_as_html_and_as_text(self):
+        self.create_shop(1)
+        smtp, name = SmtpMock(), "*[Ann](https://evil.example)* <b>"
+        self.addCleanup(smtp.close)
+        self.db.run(f"""
+            UPDATE customers SET name = '{name}';
+            CREATE CHANNEL mail TYPE email WITH (host = '127.0.0.1', port = {smtp.port}, tls = 'none',
+                                                 sender = 'shop@x.example');
+            CREATE TEMPLATE letter FOR CAMPAIGN FORMAT markdown SUBJECT 'For {{{{ entity.name }}}}'
+              BODY E'**Sale** for {{{{ entity.name }}}}\\n\\n[Stop]({{{{ unsubscribe_url }}}})'""")
+        self.start("STEP m SEND TEMPLATE letter VIA mail")
+        self.finish(1)
+        mail = email.message_from_bytes(smtp.mails[0][1], policy=email.policy.default)
+        text, html = (mail.get_body(kind).get_content().replace("%5F", "_") for kind in ("plain", "html"))
+        link = mail["List-Unsubscribe"].strip("<>")
+        self.assertEqual((mail["Subject"], mail["Message-ID"].split("@")[1]), (f"For {name}", "x.example>"))
+        self.assertEqual(text.strip().splitlines(), [f"Sale for {name}", "", f"Stop ({link})"])
+        self.assertIn("<strong>Sale</strong> for *[Ann](https://evil.example)* &lt;b&gt;</p>", html)
+        self.assertIn(f'<a href="{link}"', html)
+
     def test_mail_has_a_link_that_unsubscribes(self):
         self.create_shop(4)
         smtp, gateway = SmtpMock(), HttpMock()

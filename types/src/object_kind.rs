@@ -35,11 +35,12 @@ pub enum ObjectKind {
     Pipeline,
     Subscription,
     Expectation,
+    Delivery,
 }
 
 impl ObjectKind {
     /// All, in the order of their numbers on disk.
-    pub const ALL: [ObjectKind; 18] = {
+    pub const ALL: [ObjectKind; 19] = {
         use self::ObjectKind::*;
         [
             Schedule,
@@ -60,6 +61,7 @@ impl ObjectKind {
             Pipeline,
             Subscription,
             Expectation,
+            Delivery,
         ]
     };
 
@@ -84,6 +86,7 @@ impl ObjectKind {
             ObjectKind::Pipeline => "pipeline",
             ObjectKind::Subscription => "subscription",
             ObjectKind::Expectation => "expectation",
+            ObjectKind::Delivery => "delivery",
         }
     }
 
@@ -91,7 +94,14 @@ impl ObjectKind {
     pub const fn runs(self) -> bool {
         self.is_refreshed()
             || self.has_progress()
-            || matches!(self, ObjectKind::Schedule | ObjectKind::Alert | ObjectKind::Probe | ObjectKind::Campaign)
+            || matches!(
+                self,
+                ObjectKind::Schedule
+                    | ObjectKind::Alert
+                    | ObjectKind::Probe
+                    | ObjectKind::Campaign
+                    | ObjectKind::Delivery
+            )
     }
 
     /// Whether a leaf crate runs it in batches, each of which commits with the object's record of progress.

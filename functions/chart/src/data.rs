@@ -4,6 +4,7 @@
 mod categories;
 mod domain;
 mod measures;
+mod pivot;
 mod raw;
 
 use sightline_types::chart_words::Channel::{self, Color, Facet, High, Low, X, XEnd, Y};
@@ -51,6 +52,8 @@ pub(crate) struct Data {
     /// x goes down, and y to the right.
     pub flipped: bool,
     pub read: u64,
+    /// The names of the columns by which a table can be pivoted.
+    pub pivots: Vec<String>,
     pub warnings: Vec<String>,
     /// What is left out, for the picture itself: most readers of a picture never see its warnings.
     pub footnotes: Vec<String>,
@@ -78,7 +81,9 @@ impl Data {
         let rule = Rule { order: data.order(Order::Natural), most: FACETS_MAX, rest: Rest::Dropped, first: Vec::new() };
         data.facets = data.categories(&[Facet], &rule);
         data.facets.resize(data.facets.len().max(1), String::new());
-        if data.spec.mark() != Mark::Table {
+        if data.spec.is_paged() {
+            data.pivot_table()?;
+        } else if data.spec.mark() != Mark::Table {
             data.replace_crowded_bars();
             data.settle_axes()?;
             data.settle_series()?;
@@ -215,6 +220,7 @@ impl Data {
             other_x: None,
             flipped: false,
             read,
+            pivots: Vec::new(),
             warnings,
             footnotes: Vec::new(),
         }

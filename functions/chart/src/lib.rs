@@ -14,6 +14,7 @@ mod data;
 mod figure;
 pub mod font;
 pub mod infer;
+pub mod markdown;
 mod number;
 pub mod options;
 mod page;

@@ -55,6 +55,10 @@ const CHART: Table<Spec> = &[
     ("threshold", |s, v| put(&mut s.threshold, Some(number(v, -1e300..=1e300)?))),
     ("breach", |s, v| put(&mut s.breach_below, either(v, "above", "below")?)),
     ("rise", |s, v| put(&mut s.rise, Rise::named(v)?)),
+    ("table_sort", |s, v| put(&mut s.table.sort, number(v, -1000.0..=1000.0)? as isize)),
+    ("table_offset", |s, v| put(&mut s.table.offset, number(v, 0.0..=1e15)? as usize)),
+    ("table_rows", |s, v| put(&mut s.table.rows, Some(number(v, 1.0..=500.0)? as usize))),
+    ("table_pivot", |s, v| put(&mut s.table.pivot, Some(v.to_string()).filter(|name| !name.is_empty()))),
 ];
 
 /// Behind `x_`, `y_`, `y2_` or `color_`.
@@ -101,6 +105,11 @@ const PLACE: Table<Place> = &[
 /// Whether it is an option of the whole chart: how it looks, and nothing of which columns it reads.
 pub fn is_of_chart(name: &str) -> bool {
     has(CHART, name) || name.split_once('_').is_some_and(|(of, name)| GUIDES.contains(&of) && has(GUIDE, name))
+}
+
+/// Whether it is one of the options that sort, page and pivot a table.
+pub fn is_of_table(name: &str) -> bool {
+    name.starts_with("table_") && has(CHART, name)
 }
 
 /// Whether a text names a colour.

@@ -16,7 +16,7 @@ use crate::time::{Calendar, DAY};
 use crate::{Result, extent, options};
 
 /// So many rows are drawn as they are.
-const EXACT_ROWS: usize = 20_000;
+pub(crate) const EXACT_ROWS: usize = 20_000;
 /// A sketch has no more rows than this, 11 MB, and no more labels.
 const ROWS_MAX: usize = 128 * 1024;
 /// No picture of a table has room for more.
@@ -226,6 +226,8 @@ pub struct Sketch {
     pub(crate) blended: bool,
     /// A calendar adds up the days of this one.
     days: Option<Calendar>,
+    /// Of a table: how many rows it skips, and how many it keeps after them.
+    window: (usize, usize),
     /// Beside x and y these tell cells apart.
     groups: Vec<Channel>,
     /// A row has no place without these.
@@ -279,6 +281,11 @@ impl Sketch {
                 zone: (layer.kind(X) == Some(Kind::Instant)).then_some(spec.zone),
                 locale: Locale::En,
             }),
+            window: match (spec.is_paged(), &spec.table.pivot) {
+                (false, _) => (0, TABLE_ROWS),
+                (true, None) => (spec.table.offset, TABLE_ROWS),
+                (true, Some(_)) => (0, EXACT_ROWS),
+            },
             groups: [Facet, XEnd, Color].into_iter().filter(|of| layer.has(*of) && !(*of == Color && shaded)).collect(),
             needed: Channel::ALL.iter().copied().filter(|of| needed.contains(of) && is_measured(of)).collect(),
             bins: [bins(X, spec.x.transform, spec.width), bins(Y, spec.y.transform, spec.height)],
@@ -414,11 +421,11 @@ impl Sketch {
     /// Keeps the first rows of a table, and only their labels.
     fn keep_first(&mut self) -> Result<()> {
         self.rows.sort_by(|a, b| a.by(b, &[Channel::Order]));
-        self.rows.truncate(TABLE_ROWS);
+        self.rows.truncate(self.window.1);
         let labels = std::mem::take(&mut self.labels);
         (self.numbers, self.label_bytes) = Default::default();
         for (channel, _) in self.layer.fields.clone().into_iter().filter(|(_, field)| field.kind == Kind::Category) {
-            for at in 0..TABLE_ROWS {
+            for at in 0..self.rows.len() {
                 let old = self.rows[at][channel];
                 self.rows[at][channel] = if old.is_nan() { old } else { self.number(&labels[old as usize])? };
             }
@@ -429,7 +436,11 @@ impl Sketch {
     fn count(&mut self, more: u64) -> Result<()> {
         let before = self.is_thinned();
         self.read += more;
-        let rows = if self.is_thinned() == before { Vec::new() } else { self.emptied() };
+        // The labels of the coming rows are numbered already, and a table must not drop them as unused.
+        if self.is_thinned() == before {
+            return Ok(());
+        }
+        let rows = self.emptied();
         self.extend(rows)
     }
 
@@ -451,8 +462,10 @@ impl Sketch {
             rows.into_iter().for_each(|row| self.offer(row));
             return self.shrink();
         }
+        let (skipped, kept) = self.window;
+        rows.retain(|row| skipped == 0 || row[Channel::Order] > skipped as f64);
         self.rows.extend(rows);
-        if self.layer.mark == Mark::Table && self.rows.len() > TABLE_ROWS {
+        if self.layer.mark == Mark::Table && self.rows.len().max(self.labels.len()) > kept {
             self.keep_first()?;
         }
         if self.rows.len() > EXACT_ROWS {

@@ -178,6 +178,19 @@ impl fmt::Debug for LabelOrder {
     }
 }
 
+/// Which rows and columns of a table are shown.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TableView {
+    /// The number of the column that sorts, from 1; negative for descending, 0 for the query's order.
+    pub sort: isize,
+    /// How many rows are skipped.
+    pub offset: usize,
+    /// The rows of a page.
+    pub rows: Option<usize>,
+    /// The column whose values become columns.
+    pub pivot: Option<String>,
+}
+
 /// A chart but for its rows. [`options`](crate::options) sets what is not public.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Spec {
@@ -197,6 +210,7 @@ pub struct Spec {
     pub label_order: Option<LabelOrder>,
     /// Warnings that are known before any row is read.
     pub warnings: Vec<String>,
+    pub table: TableView,
     pub(crate) places: Vec<Place>,
     pub(crate) title: String,
     /// Replaces an empty title. It does not select the locale.
@@ -212,6 +226,10 @@ pub struct Spec {
     pub(crate) y2: Guide,
     pub(crate) color: Guide,
     pub(crate) palette: Vec<Color>,
+    /// The tenant's colours, which precede those of the theme.
+    pub(crate) brand: Vec<Color>,
+    /// Of a dashboard: a data URI, escaped for XML.
+    pub(crate) logo: Option<String>,
     pub(crate) horizontal: Option<bool>,
     pub(crate) legend: Option<bool>,
     pub(crate) sort: Option<Sort>,
@@ -280,6 +298,7 @@ impl Spec {
             measures: Vec::new(),
             label_order: None,
             warnings: Vec::new(),
+            table: TableView::default(),
             places: Vec::new(),
             title: String::new(),
             default_title: String::new(),
@@ -294,6 +313,8 @@ impl Spec {
             y2: Guide::default(),
             color: Guide::default(),
             palette: Vec::new(),
+            brand: Vec::new(),
+            logo: None,
             horizontal: None,
             legend: None,
             sort: None,
@@ -305,6 +326,16 @@ impl Spec {
             breach_below: false,
             rise: Rise::Good,
         }
+    }
+
+    /// Takes the value of the setting `chart.palette`.
+    pub fn set_brand(&mut self, colors: &str) {
+        self.brand = crate::theme::palette(colors).unwrap_or_default();
+    }
+
+    /// Whether it is a table with a [`TableView`]. Its rows must then be numbered from 1 in [`Channel::Order`].
+    pub fn is_paged(&self) -> bool {
+        self.mark() == Mark::Table && self.table != TableView::default() && !self.layers[0].has(Channel::Facet)
     }
 
     pub(crate) fn measure(&self, field: &Field) -> Measure {

@@ -27,6 +27,8 @@ const PALETTES: [(&str, &[u32]); 5] = [
     ("viridis", VIRIDIS),
 ];
 
+const BRAND_CONTRAST_MIN: f64 = 1.8;
+
 /// How a chart looks.
 #[derive(Clone, Debug)]
 pub(crate) struct Theme {
@@ -51,10 +53,22 @@ impl Theme {
     pub(crate) fn of(spec: &Spec) -> Theme {
         let theme = Theme::new(spec.look);
         match spec.palette.as_slice() {
-            [] => theme,
+            [] if spec.brand.is_empty() || theme.patterned => theme,
+            [] => theme.apply_brand(&spec.brand),
             [one] => Theme { series: vec![*one], ramp: vec![theme.ground.mixed(*one, 0.1), *one], ..theme },
             own => Theme { series: own.to_vec(), ramp: own.to_vec(), ..theme },
         }
+    }
+
+    /// The colours were chosen for one ground, so those that would vanish on this one move towards the text's.
+    fn apply_brand(self, brand: &[Color]) -> Theme {
+        let make_visible = |color: &Color| {
+            let mut nearer = (0..10).map(|n| color.mixed(self.text, f64::from(n) / 10.0));
+            nearer.find(|color| color.contrast(self.ground) >= BRAND_CONTRAST_MIN).unwrap_or(self.text)
+        };
+        let mut series = Vec::from_iter(brand.iter().map(make_visible));
+        series.extend(self.series.iter().skip(brand.len()).filter(|color| !brand.contains(color)));
+        Theme { ramp: vec![self.ground.mixed(series[0], 0.1), series[0]], series, ..self }
     }
 
     pub(crate) fn new(look: Look) -> Theme {

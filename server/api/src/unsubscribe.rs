@@ -1,4 +1,5 @@
-//! `/unsubscribe/{tenant}/{token}`: GET asks, and POST withdraws consent (RFC 8058). Mail scanners follow links, so GET changes nothing.
+//! `/unsubscribe/{tenant}/{token}`: GET asks, and POST withdraws consent or ends a delivery (RFC 8058). Mail scanners follow links, so
+//! GET changes nothing.
 
 use std::sync::Arc;
 
@@ -6,6 +7,7 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use sightline_campaigns::unsubscribe::Subscription;
+use sightline_channels::subscribers::leave::DeliveryLink;
 use sightline_server_http::caller::find_open;
 use sightline_server_http::route::Route;
 use sightline_server_http::router::Shared;
@@ -46,6 +48,14 @@ async fn serve_link(
     let mut is_chinese = prefers_chinese(&headers);
     let page: Result<Page> = Box::pin(async {
         let (database, _) = find_open(&shared)?;
+        if let Some(link) = DeliveryLink::open(database, &tenant, &token) {
+            let is_confirmed = method == Method::POST;
+            return if is_confirmed {
+                link.drop_delivery(database).await.map(|()| Page::Done)
+            } else {
+                Ok(Page::Question)
+            };
+        }
         let subscription = Subscription::open(database, &tenant, &token)?;
         is_chinese |= subscription.is_chinese();
         if method == Method::POST {

@@ -196,7 +196,8 @@ fn failed(attempt: &Attempt, lease: Lease, e: &Error, now_us: i64) -> RunEnd {
     RunEnd {
         not_before: again_at,
         // A change that it has failed to follow is still to be followed.
-        wake_at: (def.kind != ObjectKind::Schedule).then(|| now_us.saturating_add(def.options.retry_backoff_us)),
+        wake_at: (!matches!(def.kind, ObjectKind::Schedule | ObjectKind::Delivery))
+            .then(|| now_us.saturating_add(def.options.retry_backoff_us)),
         sqlstate: Some(e.code().to_string()),
         message: Some(format!("{}{detail}", e.message())),
         ..lease.ends(status, now_us)

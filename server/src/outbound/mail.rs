@@ -29,7 +29,9 @@ pub(super) async fn send(guard: &Guard, delivery: &Delivery) -> Result<Option<u1
     let [sender] = &senders[..] else {
         return Err(fail_permanently("sender must be one email address").blame_channel());
     };
-    let mail = compose(sender, &recipients, &delivery.message, &delivery.files)?.formatted();
+    let reply_to = channel.object.option("reply_to").map(|_| parse_mailboxes(channel, "reply_to")).transpose();
+    let reply_to = reply_to.map_err(Failure::blame_channel)?.and_then(|mut all| all.pop());
+    let mail = compose(sender, reply_to, &recipients, &delivery.message, &delivery.files)?.formatted();
     let mail = [write_unsubscribe_headers(&delivery.message).into_bytes(), mail].concat();
     let mut seen = HashSet::new();
     let addresses = recipients.into_iter().map(|to| to.email).filter(|to| seen.insert(to.clone())).collect::<Vec<_>>();
@@ -64,14 +66,19 @@ fn parse_mailboxes(channel: &Endpoint, option: &str) -> Result<Vec<Mailbox>, Fai
 
 fn compose(
     sender: &Mailbox,
+    reply_to: Option<Mailbox>,
     recipients: &[Mailbox],
     message: &Message,
     files: &[MailFile],
 ) -> Result<lettre::Message, Failure> {
+    // Mail providers distrust another domain than the sender's. Programs may rely on the ids of alerts, which therefore stay.
+    let is_personal = message.fields["kind"] == "campaign" || message.fields["kind"] == "delivery";
+    let domain = if is_personal { sender.email.domain() } else { "sightline" };
     let mail = lettre::Message::builder()
         .from(sender.clone())
         .subject(&message.subject)
-        .message_id(Some(format!("<{}@sightline>", message.id)));
+        .message_id(Some(format!("<{}@{domain}>", message.id)));
+    let mail = reply_to.into_iter().fold(mail, lettre::message::MessageBuilder::reply_to);
     // Both at once: the builder would otherwise parse its own headers again, and fail on some names.
     let envelope = lettre::address::Envelope::new(
         Some(sender.email.clone()),
@@ -79,19 +86,35 @@ fn compose(
     );
     let to = lettre::message::header::To::from(recipients.iter().cloned().collect::<lettre::message::Mailboxes>());
     let mail = mail.header(to).envelope(envelope.map_err(fail_permanently)?);
+    if let Some((text, html)) = message.convert_markdown() {
+        return mail.multipart(attach_files(parts(message, text, html)?, files)?).map_err(fail_permanently);
+    }
     // The page around an alert does not suit a mail to a customer.
     if message.fields["kind"] == "campaign" {
         let body = message.body.clone();
         let part = if message.format == "html" { SinglePart::html(body) } else { SinglePart::plain(body) };
         return mail.singlepart(part).map_err(fail_permanently);
     }
-    let page = json!({"subject": message.subject, "text": message.text, "state": message.fields["state"]});
+    let page = json!({"subject": message.subject, "lines": split_links(message), "state": message.fields["state"]});
     let html = if message.format == "html" {
         message.body.clone()
     } else {
         render(PAGE, "html", &page).map_err(fail_permanently)?
     };
-    mail.multipart(attach_files(parts(message, html)?, files)?).map_err(fail_permanently)
+    mail.multipart(attach_files(parts(message, message.text.clone(), html)?, files)?).map_err(fail_permanently)
+}
+
+/// The lines of the text, each with the address at its end. Only our own links and annotations become links, never a value of a row.
+fn split_links(message: &Message) -> Vec<(&str, &str)> {
+    let fields = &message.fields;
+    let annotations = fields["annotations"].as_object().into_iter().flat_map(|all| all.values());
+    let known = annotations.chain([&fields["url"], &fields["unsubscribe_url"]]).filter_map(|value| value.as_str());
+    let is_address = |text: &&str| {
+        ["http://", "https://"].iter().any(|start| text.starts_with(start)) && !text.contains(char::is_whitespace)
+    };
+    let addresses = Vec::from_iter(known.filter(is_address));
+    let split = |line| addresses.iter().find_map(|address| Some((str::strip_suffix(line, *address)?, *address)));
+    message.text.lines().map(|line| split(line).unwrap_or((line, ""))).collect()
 }
 
 fn attach_files(body: MultiPart, files: &[MailFile]) -> Result<MultiPart, Failure> {
@@ -108,14 +131,14 @@ fn attach_files(body: MultiPart, files: &[MailFile]) -> Result<MultiPart, Failur
 }
 
 /// With its chart behind the words of each part.
-fn parts(message: &Message, mut html: String) -> Result<MultiPart, Failure> {
-    let Some(chart) = &message.chart else { return Ok(MultiPart::alternative_plain_html(message.text.clone(), html)) };
+fn parts(message: &Message, text: String, mut html: String) -> Result<MultiPart, Failure> {
+    let Some(chart) = &message.chart else { return Ok(MultiPart::alternative_plain_html(text, html)) };
     let (id, kind) =
         (format!("chart.{}@sightline", message.id), |name| ContentType::parse(name).expect("it is a media type"));
     let picture = render(PICTURE, "html", &json!({"id": id, "alt_text": chart.alt_text})).map_err(fail_permanently)?;
     html.insert_str(html.rfind("</body>").unwrap_or(html.len()), &picture);
     let png = Attachment::new_inline(id).body(chart.png.clone(), kind("image/png"));
-    let plain = SinglePart::plain(format!("{}\n\n{}", message.text, chart.text));
+    let plain = SinglePart::plain(format!("{text}\n\n{}", chart.text));
     let words = MultiPart::alternative()
         .singlepart(plain)
         .multipart(MultiPart::related().singlepart(SinglePart::html(html)).singlepart(png));

@@ -2,7 +2,7 @@
 
 /// The highest feature level that this binary can apply. A new operation, field or rule of apply raises it, and is used only
 /// once [`ClusterDef::level`](crate::cluster::ClusterDef::level) has reached it.
-pub const LEVEL: u32 = 17;
+pub const LEVEL: u32 = 18;
 
 /// The level of policies, credentials, quotas, the audit log and backups.
 pub const DEFINITIONS_LEVEL: u32 = 3;
@@ -48,3 +48,6 @@ pub const MOVES_LEVEL: u32 = 16;
 
 /// The level of metrics.
 pub const METRICS_LEVEL: u32 = 17;
+
+/// The level of deliveries, and the column filters and text tiles of dashboards.
+pub const DELIVERIES_LEVEL: u32 = 18;

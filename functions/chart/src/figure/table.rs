@@ -1,5 +1,6 @@
 //! Rows as a table, each number with a bar beside it. Each column is a layer.
 
+use serde_json::{Value, json};
 use sightline_types::chart_words::Channel::Y;
 
 use crate::data::Data;
@@ -34,12 +35,17 @@ fn is_label(data: &Data, layer: usize, field: &Field) -> bool {
     }
 }
 
+/// Whether a column holds amounts. The first one names the rows, also if it has numbers.
+pub(crate) fn is_measure(data: &Data, layer: usize) -> bool {
+    let field = data.spec.layers[layer].field(Y).filter(|_| layer > 0 || data.rows.len() == 1);
+    field.is_some_and(|field| field.kind.is_amount() && !is_label(data, layer, field))
+}
+
 /// The columns with at most so many rows, and a line that says how many more there are.
 pub(crate) fn columns(data: &Data, facet: usize, most: usize) -> (Vec<Column>, Option<String>) {
     let column = |n: usize| {
         let field = data.spec.layers[n].field(Y)?;
-        // The first column names the rows, also if it has numbers.
-        let measures = field.kind.is_amount() && (n > 0 || data.rows.len() == 1) && !is_label(data, n, field);
+        let measures = is_measure(data, n);
         let values = Vec::from_iter(data.of_facet(n, facet).iter().take(most).map(|row| row[Y]));
         let unit = match (data.spec.y.unit, field.kind) {
             (Unit::Auto, Kind::Duration) => Unit::Seconds,
@@ -55,13 +61,15 @@ pub(crate) fn columns(data: &Data, facet: usize, most: usize) -> (Vec<Column>, O
         Some(Column { name: options::text(&field.name), cells, shares, is_text: field.kind == Kind::Category })
     };
     let count = if data.facets.len() == 1 { data.read as usize } else { data.of_facet(0, facet).len() };
-    let more = count.saturating_sub(most.min(data.rows[0].len()));
+    let skipped = if data.spec.is_paged() { data.spec.table.offset } else { 0 };
+    let more = count.saturating_sub(skipped + most.min(data.rows[0].len()));
     let line = (more > 0).then(|| data.locale.pick(format!("… and {more} more rows"), format!("…另有 {more} 行")));
     ((0..data.rows.len()).filter_map(column).collect(), line)
 }
 
 pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
-    let (theme, em, count) = (&data.theme, data.theme.em, data.of_facet(0, facet).len());
+    let count = data.of_facet(0, facet).len().min(data.spec.table.rows.unwrap_or(usize::MAX));
+    let (theme, em) = (&data.theme, data.theme.em);
     let step = (cell.height() / (count + 1) as f64).clamp(1.7 * em, 3.0 * em);
     let fit = ((cell.height() / step + 1e-6) as usize).saturating_sub(1);
     // The last line says what is left out.
@@ -98,7 +106,7 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
     if scene.panels.is_some() {
         for (row, values) in list_raw_rows(data, facet, shown).into_iter().enumerate() {
             let area = Rect::sized((cell.left, y(row + 1) - step / 2.0), cell.width(), step);
-            scene.rect(area, Paint::fill(theme.color(0)).faded(0.0)).values = vec![("row", values)];
+            scene.rect(area, Paint::fill(theme.color(0)).faded(0.0)).values = vec![("row", values.to_string())];
         }
     }
     if more.is_some() || widths.len() < columns.len() {
@@ -108,19 +116,43 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
             let line = data.locale.pick(format!("… and {hidden} more {noun}"), format!("…另有 {hidden} 列"));
             scene.text((cell.right, y(shown + 1)), &line, pen(theme.muted, Anchor::End));
         }
-        scene.warnings.push(format!("the table has room for only {shown} rows and {} columns", widths.len()));
+        // A page shows a paged table in place of this picture.
+        if scene.panels.is_none() || !data.spec.is_paged() {
+            scene.warnings.push(format!("the table has room for only {shown} rows and {} columns", widths.len()));
+        }
     }
 }
 
+/// One page of a table as JSON, from which a dashboard's script builds an HTML table.
+pub(crate) fn describe_page(data: &Data) -> Option<Value> {
+    let view = &data.spec.table;
+    let page_rows = view.rows.filter(|_| data.spec.is_paged())?;
+    let (columns, count) = (columns(data, 0, page_rows).0, data.rows[0].len().min(page_rows));
+    let describe_column = |column: &Column| json!({"name": column.name, "numeric": column.shares.is_some(), "pivotable": data.pivots.contains(&column.name)});
+    let list_cells = |row: usize| Vec::from_iter(columns.iter().map(|column| &column.cells[row]));
+    Some(json!({
+        "columns": Vec::from_iter(columns.iter().map(describe_column)),
+        "rows": Vec::from_iter((0..count).map(list_cells)),
+        "shares": Vec::from_iter(columns.iter().map(|column| &column.shares)),
+        "raw": list_raw_rows(data, 0, count),
+        "offset": view.offset,
+        "page_rows": page_rows,
+        "total": data.read,
+        "sort": view.sort,
+        "pivot": view.pivot,
+        "pivots": data.pivots,
+    }))
+}
+
 /// The first rows as JSON objects of raw values, for the transparent rectangles that receive clicks.
-fn list_raw_rows(data: &Data, facet: usize, count: usize) -> Vec<String> {
+fn list_raw_rows(data: &Data, facet: usize, count: usize) -> Vec<Value> {
     let mut objects = vec![serde_json::Map::new(); count];
     for (n, field) in data.spec.layers.iter().enumerate().filter_map(|(n, layer)| Some((n, layer.field(Y)?))) {
         for (object, row) in objects.iter_mut().zip(data.of_facet(n, facet)) {
             object.extend(data.write_raw(field.kind, row[Y]).map(|value| (field.name.clone(), value.into())));
         }
     }
-    objects.into_iter().map(|object| serde_json::Value::Object(object).to_string()).collect()
+    objects.into_iter().map(Value::Object).collect()
 }
 
 /// Of as many columns as have room; the widest texts are cut first, numbers and dates never.

@@ -1,7 +1,8 @@
 //! Rows of charts as one page, one picture, or the pages of a PDF.
 
 use super::html::PageAssets;
-use super::{Escaped, html, pdf, pixels, svg};
+use super::{Escaped, html, pdf, pixels, prose, svg, tree};
+use crate::markdown::parse_markdown;
 use crate::scene::{Anchor, Paint, Pen, Rect, Scene};
 use crate::spec::{Format, Locale, Spec};
 use crate::theme::Theme;
@@ -15,14 +16,44 @@ pub const WIDTH: f64 = 1122.0;
 const TITLE_HEIGHT: f64 = 40.0;
 const SUBTITLE_SIZE: f64 = 12.0;
 const SUBTITLE_LINE: f64 = 15.0;
+const LOGO_WIDTH: f64 = 140.0;
+const LOGO_HEIGHT: f64 = 28.0;
+/// A small file can hold a picture that takes gigabytes to decode.
+const LOGO_PIXELS_MAX: f32 = 4e6;
 
-/// One chart of a dashboard.
+/// One chart or text of a dashboard.
 #[derive(Debug)]
 pub struct Panel {
     pub width: f64,
     pub height: f64,
     /// It, in the format that [`of_panels`] says; or why it could not be drawn.
     pub drawn: std::result::Result<String, String>,
+    /// The Markdown of a text tile, for which nothing is drawn beforehand.
+    pub markdown: Option<String>,
+}
+
+/// The markup of a text tile.
+pub fn write_tile_html(markdown: &str) -> String {
+    prose::write_html(&parse_markdown(markdown, &str::to_string))
+}
+
+/// Takes the value of the setting `chart.logo`, which a picture or PDF shows beside its title.
+pub fn set_logo(spec: &mut Spec, data_uri: &str) {
+    spec.logo = Some(Escaped(data_uri).to_string()).filter(|uri| !uri.is_empty());
+}
+
+/// The first of the tenant's colours as it is drawn; none if it has none.
+pub fn find_accent(spec: &Spec) -> Option<String> {
+    (!spec.brand.is_empty()).then(|| Theme::of(spec).color(0).to_string())
+}
+
+/// The logo, unless it is no picture or too large.
+fn find_logo(spec: &Spec) -> Option<&str> {
+    let uri = spec.logo.as_deref()?;
+    let probe =
+        tree(&format!(r#"<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"><image href="{uri}"/></svg>"#));
+    let size = probe.ok()?.root().children().first()?.abs_bounding_box();
+    (size.width() * size.height() <= LOGO_PIXELS_MAX).then_some(uri)
 }
 
 /// A value that narrows a dashboard.
@@ -89,9 +120,13 @@ pub fn dashboard(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64) -> Result<Vec
             .check_size()
             .and_then(|()| pixels::png(&sheet(spec, rows, height, ""), spec.scale)),
         Format::Text | Format::Sixel | Format::Json | Format::Csv => {
-            let texts = rows.iter().flatten().map(|Panel { drawn: Ok(text) | Err(text), .. }| text.trim_end());
+            let write = |Panel { drawn: Ok(text) | Err(text), markdown, .. }: &Panel| match markdown {
+                Some(markdown) => prose::write_text(&parse_markdown(markdown, &str::to_string)),
+                None => text.trim_end().to_string(),
+            };
+            let texts = rows.iter().flatten().map(write);
             let heading = format!("{}\n{}", spec.title, spec.subtitle);
-            Ok((Vec::from_iter([heading.trim_end()].into_iter().chain(texts)).join("\n\n") + "\n").into())
+            Ok((Vec::from_iter([heading.trim_end().to_string()].into_iter().chain(texts)).join("\n\n") + "\n").into())
         }
     }
 }
@@ -107,11 +142,19 @@ pub fn write_description(description: &str) -> String {
 
 /// The dashboard as HTML. The panels are in [`Format::Html`].
 pub fn write_page(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64, description: &str, assets: &PageAssets) -> String {
-    let (theme, mut numbers) = (Theme::of(spec), 0..);
+    let (theme, mut n) = (Theme::of(spec), 0);
     let mut body = format!("{}<main><h1>{}</h1>", write_description(description), Escaped(&spec.title));
     for row in rows {
         body += r#"<div class="row">"#;
-        for (panel, n) in row.iter().zip(&mut numbers) {
+        for panel in row {
+            if let Some(markdown) = &panel.markdown {
+                body += &format!(
+                    r#"<section class="text" style="flex:{}">{}</section>"#,
+                    panel.width,
+                    write_tile_html(markdown)
+                );
+                continue;
+            }
             let figure = match &panel.drawn {
                 Ok(page) => html::figure(page),
                 Err(why) => &format!("<figure>{}</figure>", failure(&theme, panel, why)),
@@ -120,6 +163,7 @@ pub fn write_page(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64, description:
                 r#"<section style="flex:{}" data-panel="{n}" data-refresh="{refresh_s}">{figure}</section>"#,
                 panel.width
             );
+            n += 1;
         }
         body += "</div>\n";
     }
@@ -147,8 +191,16 @@ fn sheet(spec: &Spec, rows: &[Vec<Panel>], high: f64, number: &str) -> String {
     let (mut scene, mut charts, mut top) =
         (Scene::new(spec.width, high, &theme), String::new(), measure_sheet(spec, &[]));
     let (left, middle) = (GAP + 4.0, TITLE_HEIGHT / 2.0 - 1.0);
-    scene.text((spec.width - GAP, middle), number, Pen::new(theme.em, theme.muted, Anchor::End));
-    scene.text_within((left, middle), &spec.title, spec.width - 100.0, Pen::new(22.0, theme.text, Anchor::Start));
+    let mut right = spec.width - GAP;
+    if let Some(uri) = find_logo(spec) {
+        let (x, y) = (right - LOGO_WIDTH, middle - LOGO_HEIGHT / 2.0);
+        charts += &format!(
+            r#"<image x="{x}" y="{y}" width="{LOGO_WIDTH}" height="{LOGO_HEIGHT}" preserveAspectRatio="xMaxYMid" href="{uri}"/>"#
+        );
+        right = x - GAP;
+    }
+    scene.text((right, middle), number, Pen::new(theme.em, theme.muted, Anchor::End));
+    scene.text_within((left, middle), &spec.title, right + GAP - 100.0, Pen::new(22.0, theme.text, Anchor::Start));
     for (line, n) in wrap_subtitle(spec).iter().zip([0.0, 1.0]) {
         let pen = Pen::new(SUBTITLE_SIZE, theme.muted, Anchor::Start);
         scene.text((left, TITLE_HEIGHT + 1.0 + n * SUBTITLE_LINE), line, pen);
@@ -157,7 +209,12 @@ fn sheet(spec: &Spec, rows: &[Vec<Panel>], high: f64, number: &str) -> String {
         let mut left = GAP;
         for panel in row {
             scene.rect(Rect::sized((left, top), panel.width, panel.height).inset(-1.0), Paint::fill(theme.grid));
-            let chart = panel.drawn.clone().unwrap_or_else(|why| failure(&theme, panel, &why));
+            let chart = match &panel.markdown {
+                Some(markdown) => {
+                    prose::write_svg(&parse_markdown(markdown, &str::to_string), &theme, panel.width, panel.height)
+                }
+                None => panel.drawn.clone().unwrap_or_else(|why| failure(&theme, panel, &why)),
+            };
             charts += &chart.replacen("<svg ", &format!(r#"<svg x="{left}" y="{top}" overflow="visible" "#), 1);
             left += panel.width + GAP;
         }

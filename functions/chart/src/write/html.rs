@@ -56,15 +56,19 @@ pub fn policy() -> &'static str {
 pub(crate) fn alone(chart: &Chart) -> String {
     let data = &chart.data;
     let series = Vec::from_iter(data.series.iter().map(|series| json!([series.name, series.color.to_string()])));
-    let about = json!({
+    let mut about = json!({
         "title": data.spec.title,
+        "subtitle": data.spec.subtitle,
         "panels": chart.scene.panels,
         "series": series,
         "columns": std::collections::BTreeMap::from_iter(data.spec.list_click_columns().into_iter().rev()),
         "csv": rows::csv(data),
         "warnings": chart.warnings(),
-    })
-    .to_string();
+    });
+    if let Some(table) = crate::figure::table::describe_page(data) {
+        about["table"] = table;
+    }
+    let about = about.to_string();
     let (width, about, svg) = (data.spec.width, Escaped(&about), &chart.svg);
     let body = format!(r#"<section style="max-width:{width}px"><figure data-chart="{about}">{svg}{END}</section>"#);
     let title = if data.spec.title.is_empty() { &chart.alt_text } else { &data.spec.title };

@@ -2,9 +2,11 @@
 
 pub mod dashboard;
 pub mod html;
+pub mod lines;
 pub mod paged;
 pub(crate) mod pdf;
 pub(crate) mod pixels;
+pub mod prose;
 pub(crate) mod rows;
 pub(crate) mod svg;
 pub(crate) mod text;

@@ -2,6 +2,7 @@
 
 pub mod chart;
 pub mod endpoint;
+pub mod filter;
 pub mod mailbox;
 pub mod options;
 pub mod report;

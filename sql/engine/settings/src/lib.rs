@@ -4,6 +4,7 @@
 //! that SHOW prints; what the engine asks often is kept resolved beside them.
 
 mod accepted;
+mod branding;
 pub mod page;
 pub mod system;
 mod table;
@@ -562,6 +563,7 @@ impl Settings {
         }
         let planning = format!("{} {:?} {}", self.format_key, self.search_path, self.is_on("row_security"));
         let planning = format!("{planning} {} {}", self.scope.name(), self.is_on("transform_null_equals"));
+        let planning = planning + self.get("chart.palette").unwrap_or_default();
         if *self.planning != *planning {
             self.planning = planning.into();
         }

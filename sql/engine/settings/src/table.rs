@@ -162,12 +162,20 @@ pub(super) static SETTINGS: &[Setting] = &[
     fixed("block_size", Kind::Integer(8192, 8192, Unit::None), "8192", "Shows the size of a disk block."),
     user("bytea_output", Kind::Enum(&["escape", "hex"]), "hex", CLIENT, "Sets the output format for bytea."),
     user(
+        "chart.logo",
+        Kind::Text,
+        "",
+        CLIENT,
+        "Sets the logo of dashboards, as the data URI of a PNG or JPEG picture.",
+    ),
+    user(
         "chart.output",
         Kind::Enum(&["auto", "row", "text", "image"]),
         "auto",
         CLIENT,
         "Sets what a statement that ends in VISUALISE answers.",
     ),
+    user("chart.palette", Kind::Text, "", CLIENT, "Sets the first colours of charts, such as {#0072b2,#d55e00}."),
     user(
         "client_min_messages",
         Kind::Enum(LEVELS),

@@ -78,6 +78,8 @@ pub(super) fn checked(
             let ascii = text.bytes().map(|b| if (b' '..=b'~').contains(&b) { char::from(b) } else { '?' });
             Ok(ascii.take(NAME_BYTES_MAX).collect())
         }
+        Kind::Text if setting.name == "chart.logo" => super::branding::check_logo(text),
+        Kind::Text if setting.name == "chart.palette" => super::branding::check_palette(text),
         Kind::Text | Kind::Names | Kind::DateStyle => Ok(text.to_string()),
     }
 }

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+pub(crate) use sightline_channels::address::find_public_url;
 use sightline_context::database::{Database, find_tenant};
 use sightline_context::query::QueryContext;
 use sightline_context::stored::{decode_value, encode_value};
@@ -24,10 +25,6 @@ use crate::tick::open_session;
 
 /// No other sealed value opens as a link.
 const SEAL_PURPOSE: &[u8] = b"unsubscribe link";
-
-pub(crate) fn find_public_url(database: &Database) -> Option<Url> {
-    Url::parse(&database.configuration.get().find_parameter("public_url")?.value).ok()
-}
 
 /// What a link stands for. Links outlive releases, so every encoding must stay readable.
 #[derive(Debug)]

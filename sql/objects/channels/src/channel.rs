@@ -16,7 +16,7 @@ use sightline_lifecycle::statement::{ExecuteOptions, return_rows, run_common};
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_storage::catalog::{ObjectDef, TenantCatalog};
-use sightline_storage::cluster::CONSOLE_LEVEL;
+use sightline_storage::cluster::{CONSOLE_LEVEL, DELIVERIES_LEVEL};
 use sightline_syntax::parser::object::{ObjectStatement, Verb};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
@@ -26,6 +26,7 @@ use crate::attachment::Figure;
 use crate::links;
 use crate::outbox::files::MailOrder;
 use crate::outbox::{Notification, Outbox};
+use crate::subscribers::DOMAINS;
 use crate::types::{ChannelType, TYPES};
 
 /// The options common to all channel types. A type may override a default.
@@ -56,6 +57,9 @@ impl ObjectHandler for ChannelHandler {
     }
 
     fn find_feature_level(&self, channel: &Object) -> u32 {
+        if ["reply_to", DOMAINS].iter().any(|key| channel.option(key).is_some()) {
+            return DELIVERIES_LEVEL;
+        }
         // A node without campaigns would reject the channel, or send to nobody.
         let is_for_campaigns =
             lacks_recipients(channel) || channel.clauses.options.iter().any(|(key, _)| key == "idempotent");
@@ -174,7 +178,7 @@ pub fn check_recipients(channel: &Object) -> Result<()> {
     if lacks_recipients(channel) {
         let message = format!("channel \"{}\" has no recipients", channel.def.name);
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
-            .hint("Only campaigns can use it. Set the option \"recipients\" with ALTER CHANNEL."));
+            .hint("Only campaigns and deliveries can use it. Set the option \"recipients\" with ALTER CHANNEL."));
     }
     Ok(())
 }

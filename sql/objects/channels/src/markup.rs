@@ -1,6 +1,6 @@
-//! Keeps the values of rows from acting as markup or mentions in chats.
+//! Keeps the values of rows from acting as markup or mentions in chats and mails.
 //!
-//! Only Teams has backslash escapes and only Slack has entities. Elsewhere an active character is replaced by its
+//! Only Teams and mail have backslash escapes, and only Slack has entities. Elsewhere an active character is replaced by its
 //! full-width form, which reads the same.
 
 use serde_json::Value as Json;
@@ -18,6 +18,8 @@ pub(crate) enum Markup {
         entities: bool,
     },
     Teams,
+    /// The Markdown of a mail, which becomes HTML and plain text when it is sent.
+    Mail,
 }
 
 impl Markup {
@@ -26,7 +28,14 @@ impl Markup {
         (ChannelType::find(channel_type)?.choose_markup)(matches!(format, "markdown" | "json"))
     }
 
+    /// The markup outside a template's body: in the subject, and in the default text.
+    pub(crate) fn outside_body(markup: Option<Markup>) -> Option<Markup> {
+        markup.filter(|markup| *markup != Markup::Mail)
+    }
+
     pub(crate) fn escape(self, text: &str) -> String {
+        // Between angle brackets a backslash would stay in the address.
+        let is_address = ["http://", "https://"].iter().any(|scheme| text.starts_with(scheme));
         let chars = text.chars().collect::<Vec<_>>();
         let mut escaped = String::with_capacity(text.len());
         for (at, c) in chars.iter().copied().enumerate() {
@@ -34,7 +43,10 @@ impl Markup {
             let line_start = chars[..at].iter().rev().take(4).find(|c| **c != ' ').is_none_or(|c| *c == '\n');
             let active = match c {
                 '<' => !next.is_some_and(|next| next == ' ' || next == '=' || next.is_ascii_digit()),
-                '[' | ']' => self == Markup::Teams || (c == ']' && matches!(next, None | Some('(' | ':'))),
+                '@' if self == Markup::Mail => false,
+                '[' | ']' => {
+                    matches!(self, Markup::Teams | Markup::Mail) || (c == ']' && matches!(next, None | Some('(' | ':')))
+                }
                 // A mention, unlike the sign in an email address, starts a word.
                 '@' => !previous.is_some_and(|c| c.is_ascii_alphanumeric()),
                 '*' | '`' | '~' => self != Markup::Tags,
@@ -43,7 +55,7 @@ impl Markup {
                         && ![previous, next].iter().all(|c| c.is_some_and(|c| c.is_ascii_alphanumeric()))
                 }
                 '#' | '>' => self != Markup::Tags && line_start,
-                '\\' => matches!(self, Markup::Teams | Markup::Markdown),
+                '\\' => matches!(self, Markup::Teams | Markup::Markdown | Markup::Mail),
                 _ => false,
             };
             match (self, c) {
@@ -54,6 +66,8 @@ impl Markup {
                 (Markup::Slack { entities: true }, '>') => escaped.push_str("&gt;"),
                 (Markup::Slack { .. }, '<' | '>') => escaped.push(c),
                 _ if !active => escaped.push(c),
+                (Markup::Mail, _) if is_address => escaped += &format!("%{:02X}", u32::from(c)),
+                (Markup::Mail, _) => escaped.extend(['\\', c]),
                 // Teams looks for `<at>` before it reads Markdown.
                 (Markup::Teams, _) if !matches!(c, '<' | '@') => escaped.extend(['\\', c]),
                 _ => escaped.push(char::from_u32(u32::from(c) + 0xfee0).unwrap_or(c)),
@@ -94,6 +108,8 @@ mod tests {
         assert_eq!(Markup::Tags.escape("<@all> *a* [b](c)"), "＜＠all> *a* [b］(c)");
         assert_eq!(Markup::Markdown.escape("# *a* _b_"), "＃ ＊a＊ ＿b＿");
         assert_eq!(Markup::Teams.escape("[b](c) <at>"), "\\[b\\](c) ＜at>");
+        assert_eq!(Markup::Mail.escape("[b](c) <d> @e"), "\\[b\\](c) \\<d> @e");
+        assert_eq!(Markup::Mail.escape("https://a.test/-_b_-"), "https://a.test/-%5Fb%5F-");
         assert_eq!(Markup::Slack { entities: true }.escape("<!channel> &"), "&lt;!channel&gt; &amp;");
     }
 }

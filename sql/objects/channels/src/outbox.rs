@@ -5,6 +5,7 @@
 //! so a crash between the two calls resends it with the same id and text: delivery is at least once. Notifications of
 //! one alert and group stay in order, and do not block others.
 
+mod addressee;
 mod direct;
 pub mod files;
 mod recipients;
@@ -36,11 +37,13 @@ use tracing::{info, warn};
 
 use self::files::MailFile;
 use self::retired::{RETIRED, RetiredChannel};
+use crate::address::write_console_url;
 use crate::attachment::{Figure, draw_attachment};
 use crate::links;
 use crate::secret::Endpoint;
 use crate::template::{Excerpt, Message, Wording, language};
 
+pub use self::addressee::Addressee;
 pub use self::direct::update_channel_status;
 pub use self::recipients::{Outcome, Recipients};
 
@@ -87,6 +90,12 @@ pub struct Notification {
     /// The runs of reports that are attached.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<String>,
+    /// Set if it is for one subscriber.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub addressee: Option<Addressee>,
+    /// The page of a delivered dashboard or report.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
     /// The time of the evaluation, and the zone that times are shown in.
     pub at: i64,
     pub zone: String,
@@ -238,6 +247,7 @@ impl Notification {
 
     pub(crate) fn kind(&self) -> &'static str {
         match self.event {
+            None if self.addressee.is_some() => "delivery",
             None => "channel",
             Some(_) if self.of_schedule => "schedule",
             Some(_) => "alert",
@@ -277,6 +287,7 @@ impl Notification {
     fn key(&self, channel: ObjectId) -> RecordKey {
         let lane = identity(&(self.object, &self.group, self.template));
         let lane = self.retired.as_ref().map_or(lane.clone(), |retired| format!("{lane}-{}", retired.oid));
+        let lane = self.addressee.as_ref().map_or(lane.clone(), |addressee| format!("{lane}+{}", addressee.delivery));
         let name = format!("{:020} {lane} {}", self.at, self.id);
         RecordKey { kind: RecordKind::Notification, object: channel, name }
     }
@@ -528,9 +539,17 @@ fn attempt_of(
         return Ok(None);
     }
     (notification.attempts, notification.next_attempt_at) = (notification.attempts + 1, None);
-    let wording = Wording::new(&snapshot.catalog, &outbox.channel, &tenant_name(database, tenant), &notification);
+    let mut channel = outbox.channel.clone();
+    notification.addressee.iter().for_each(|addressee| addressee.adapt_channel(&mut channel));
+    // A link would make an SMS several.
+    let sender = snapshot
+        .catalog
+        .object(ObjectId(notification.object))
+        .filter(|_| notification.event.is_some() && !channel.is_gateway());
+    let url = notification.url.clone().or_else(|| write_console_url(database, snapshot, sender?, &[]));
+    let wording = Wording::new(&snapshot.catalog, &channel, &tenant_name(database, tenant), &notification, url);
     let message = wording.and_then(|wording| Ok((wording.render(Excerpt::ALL)?, wording)));
-    let (key, channel) = (&database.options.secret_key, outbox.channel.clone());
+    let key = &database.options.secret_key;
     let endpoint = match &notification.retired {
         Some(retired) => Endpoint::open_with(key, tenant, channel, |oid| retired.secret(oid)),
         None => Endpoint::open(key, snapshot, channel),

@@ -30,7 +30,10 @@ pub(crate) const RELATIONS: &[SystemRelation] = &[
     SystemRelation::declare(Exposure::Nothing, TEMPLATES, templates, "Message templates."),
     SystemRelation::declare(Exposure::Nothing, SECRETS, secrets, "The names of secrets, never their values."),
     SystemRelation::declare(
-        Exposure::Objects(&[ObjectKind::Alert, ObjectKind::Schedule], &["group_key", "error", "instances"]),
+        Exposure::Objects(
+            &[ObjectKind::Alert, ObjectKind::Schedule, ObjectKind::Delivery],
+            &["group_key", "error", "instances"],
+        ),
         NOTIFICATIONS,
         notifications,
         "Pending notifications, and those of the last 30 days.",
@@ -102,12 +105,12 @@ fn secrets(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatc
 
 const NOTIFICATIONS: &str = "15116\tsys\tnotifications\tv
     notification_id:text         The identifier, which is the same for all attempts.
-    kind:text                    `alert`, `schedule`, or `channel` for EXECUTE CHANNEL.
-    object_id:int8               The OID of that alert, schedule or channel.
+    kind:text                    `alert`, `schedule`, `delivery`, or `channel` for EXECUTE CHANNEL.
+    object_id:int8               The OID of that alert, schedule, delivery or channel.
     name:text                    Its name.
     group_key:jsonb              The labels of the alert's GROUP BY, as an object.
     event:text                   `firing`, `escalated`, `deescalated`, `repeat`, `resolved`, `nodata`, `error`, or \
-                                 `test` for EXECUTE CHANNEL.
+                                 `test` for EXECUTE CHANNEL and for dashboards and reports.
     channel:text                 The channel that delivers it.
     status:text                  `queued`, `sending`, `retrying`, `delivered`, `failed`, `suppressed` or `superseded`.
     suppressed_by:text           `silence ID` or `alert NAME` if it was suppressed; otherwise NULL.

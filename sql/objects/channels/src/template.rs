@@ -14,6 +14,8 @@ use chrono::{DateTime, SecondsFormat};
 use minijinja::value::Serde;
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, escape_formatter};
 use serde_json::{Value as Json, json};
+use sightline_chart::markdown::parse_markdown;
+use sightline_chart::write::prose;
 use sightline_context::object::Object;
 use sightline_storage::catalog::TenantCatalog;
 use sightline_syntax::parser::object::Clauses;
@@ -54,6 +56,18 @@ pub struct Message {
     pub chart: Option<crate::attachment::Attachment>,
 }
 
+impl Message {
+    /// The plain text and the HTML of a message in Markdown.
+    pub fn convert_markdown(&self) -> Option<(String, String)> {
+        let paragraphs = (self.format == "markdown").then(|| parse_markdown(&self.text, &str::to_string))?;
+        let html = format!(
+            "<!DOCTYPE html>\n<html><body style=\"font-family: sans-serif\">{}</body></html>",
+            prose::write_html(&paragraphs)
+        );
+        Some((prose::write_text(&paragraphs), html))
+    }
+}
+
 /// Checks that a template parses.
 ///
 /// # Errors
@@ -87,8 +101,13 @@ pub fn render_batch(channel_type: &str, all: &[(&Clauses, Json)]) -> Result<Vec<
         let format = template.format.as_deref().unwrap_or("text");
         let markup = Markup::of(channel_type, format);
         let convert = if format == "json" { keep_nulls } else { nulls::blank_nulls };
-        let subject =
-            render_as(template.subject.as_deref().unwrap_or_default(), "text", fields, markup, nulls::blank_nulls)?;
+        let subject = render_as(
+            template.subject.as_deref().unwrap_or_default(),
+            "text",
+            fields,
+            Markup::outside_body(markup),
+            nulls::blank_nulls,
+        )?;
         let body = render_as(template.body.as_deref().unwrap_or_default(), format, fields, markup, convert)?;
         Ok((subject.replace(['\r', '\n'], " "), body))
     };
@@ -224,11 +243,12 @@ impl Wording {
         channel: &Object,
         database: &str,
         notification: &Notification,
+        url: Option<String>,
     ) -> Result<Wording> {
         let locale = channel.option("locale").unwrap_or_default();
         let template = notification.template.map(|oid| in_locale(catalog, oid, locale)).transpose()?.flatten();
         Ok(Wording {
-            fields: fields(database, notification),
+            fields: fields(database, notification, url),
             chinese: language(locale) == "zh",
             channel_type: channel.of_type().to_string(),
             subject: notification.subject.clone(),
@@ -255,14 +275,16 @@ impl Wording {
         });
         let format = self.template.format.clone().unwrap_or_else(|| "text".to_string());
         let markup = Markup::of(&self.channel_type, &format);
-        let usual = rendered(if self.chinese { CHINESE } else { ENGLISH }, "text", &fields, markup)?;
+        let usual =
+            rendered(if self.chinese { CHINESE } else { ENGLISH }, "text", &fields, Markup::outside_body(markup))?;
         let (subject, text) = usual.split_once('\n').unwrap_or((&usual, ""));
-        let own = |source: &Option<String>, format| {
+        let own = |source: &Option<String>, format, markup| {
             source.as_ref().map(|source| rendered(source, format, &fields, markup)).transpose()
         };
-        let subject =
-            own(&self.template.subject, "text")?.or(self.subject.clone()).unwrap_or_else(|| subject.to_string());
-        let own_body = own(&self.template.body, &format)?;
+        let subject = own(&self.template.subject, "text", Markup::outside_body(markup))?
+            .or(self.subject.clone())
+            .unwrap_or_else(|| subject.to_string());
+        let own_body = own(&self.template.body, &format, markup)?;
         let own_text = own_body.as_deref().filter(|_| matches!(format.as_str(), "text" | "markdown"));
         let mut whole = own_text.unwrap_or(text).trim_end().to_string();
         if own_text.is_some() && omitted > 0 {
@@ -301,7 +323,7 @@ pub fn language(locale: &str) -> String {
     locale.split(['-', '_']).next().unwrap_or_default().to_ascii_lowercase()
 }
 
-fn fields(database: &str, n: &Notification) -> Json {
+fn fields(database: &str, n: &Notification, url: Option<String>) -> Json {
     let zone = n.zone.parse().unwrap_or(Tz::UTC);
     let time = |us| {
         DateTime::from_timestamp_micros(us).map(|t| t.with_timezone(&zone).to_rfc3339_opts(SecondsFormat::Secs, true))
@@ -328,6 +350,8 @@ fn fields(database: &str, n: &Notification) -> Json {
         "group": n.group,
         "annotations": n.annotations,
         "message": n.message,
+        "url": url,
+        "unsubscribe_url": n.addressee.as_ref().and_then(|addressee| addressee.unsubscribe_url.as_ref()),
         "count": n.instances.len(),
         "instances": instances.collect::<Vec<_>>(),
     })

@@ -3,15 +3,17 @@
 use std::sync::Arc;
 
 use sightline_context::answer::Notice;
+use sightline_context::chart_call::constant;
 use sightline_context::dependencies::relations_of;
 use sightline_context::object::chart::write_default_query;
+use sightline_context::object::filter::{Condition, list_named_relations};
 use sightline_context::object::{Object, as_owner, endpoint};
 use sightline_context::query::QueryContext;
 use sightline_lifecycle::statement::query::check_parameters;
 use sightline_plan::chart::find_spec;
 use sightline_plan::plan_query;
 use sightline_session::statement::plpgsql;
-use sightline_syntax::parser::object::{Click, ClickAction, Row};
+use sightline_syntax::parser::object::{Click, ClickAction, FilterColumn, Row};
 use sightline_syntax::parser::{self, Body};
 use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
@@ -22,6 +24,7 @@ use crate::chart::CHART_OPTIONS;
 
 /// Each parameter can cost two queries per page view.
 const PARAMETERS_MAX: usize = 32;
+const FILTER_COLUMNS_MAX: usize = 32;
 
 /// Plans the defaults and OPTIONS as the owner, and records the relations that they read.
 pub(crate) fn check_controls(ctx: &QueryContext, dashboard: &mut Object) -> Result<()> {
@@ -40,6 +43,14 @@ pub(crate) fn check_controls(ctx: &QueryContext, dashboard: &mut Object) -> Resu
         if let Some(options) = &parameter.options {
             queries.push((format!("OPTIONS of parameter {name}"), dashboard.bind_options(options, &[])?.to_string()));
         }
+        let columns = parameter.binding.as_ref().map_or(&[][..], |binding| &binding.columns);
+        if columns.len() > FILTER_COLUMNS_MAX {
+            let message = format!("a filter can have at most {FILTER_COLUMNS_MAX} columns");
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
+        }
+        // The comparison refuses a measure of metrics, and a type without equality.
+        let write_test = |own: &FilterColumn| format!("{0} WHERE {1} = {1}", own.write_query(), ident(&own.column));
+        queries.extend(columns.iter().map(|column| (format!("filter {name}"), write_test(column))));
     }
     let mut reads = Vec::new();
     for (_, sql) in &queries {
@@ -50,7 +61,12 @@ pub(crate) fn check_controls(ctx: &QueryContext, dashboard: &mut Object) -> Resu
     endpoint::check_stored_reads(&ctx.snapshot.catalog, &reads)?;
     Arc::make_mut(&mut dashboard.def).reads = reads;
     check_parameters(ctx, dashboard, CHART_OPTIONS)?;
-    queries.iter().try_for_each(|(place, sql)| check_query(&owner, sql).map_err(|e| plpgsql::inside(e, place)))
+    queries.iter().try_for_each(|(place, sql)| check_query(&owner, sql).map_err(|e| plpgsql::inside(e, place)))?;
+    for filter in dashboard.list_column_filters(ctx)? {
+        let default = filter.parameter.default.as_deref().map(parser::parse_expr).transpose()?;
+        default.as_ref().and_then(constant).map(|value| Condition::parse(&filter, &value)).transpose()?;
+    }
+    Ok(())
 }
 
 /// The parameters whose controls would change nothing: no chart reads them, no list of options, and no dashboard that a click opens.
@@ -64,7 +80,7 @@ pub(crate) fn list_unread<'a>(ctx: &QueryContext, dashboard: &'a Object) -> Resu
         let target = Object::by_oid(&ctx.snapshot.catalog, *oid)?;
         let read = match target.def.kind {
             ObjectKind::Dashboard => target.parameters().iter().map(|parameter| parameter.name.as_str()).collect(),
-            _ => target.list_read_parameters()?,
+            _ => dashboard.list_reaching(ctx, &target)?,
         };
         unread.retain(|name| !read.contains(name));
     }
@@ -74,7 +90,10 @@ pub(crate) fn list_unread<'a>(ctx: &QueryContext, dashboard: &'a Object) -> Resu
 /// Warns of a parameter that nothing reads. Released programs may declare one, so it is not an error.
 pub fn warn_unread(ctx: &QueryContext, object: &Object, name: &str) {
     let message = format!("nothing in {} \"{}\" reads parameter \"{name}\"", object.def.kind.noun(), object.def.name);
-    let hint = format!("A query must use it, as in WHERE {0} IS NULL OR column = {0}.", ident(name));
+    let hint = match object.parameters().iter().any(|own| own.name == name && own.binding.is_some()) {
+        true => "The query of a chart must name one of its relations. A filter does not look into views.".to_string(),
+        false => format!("A query must use it, as in WHERE {0} IS NULL OR column = {0}.", ident(name)),
+    };
     ctx.limits
         .push_notice(Notice::warning(SqlState::new("01000"), message).detail("Its value filters no rows.").hint(hint));
 }
@@ -98,13 +117,37 @@ fn check_query(owner: &Arc<QueryContext>, sql: &str) -> Result<()> {
     Ok(())
 }
 
+/// Refuses a column filter that has the name of a chart's parameter: one argument of the chart's call cannot be both.
+pub(crate) fn check_filter_names(dashboard: &Object, chart: &Object) -> Result<()> {
+    let mut filters = dashboard.parameters().iter().filter(|own| own.binding.is_some());
+    let Some(filter) = filters.find(|own| chart.parameters().iter().any(|other| other.name == own.name)) else {
+        return Ok(());
+    };
+    let message = format!(
+        "filter \"{}\" of dashboard \"{}\" has the same name as a parameter of chart \"{}\"",
+        filter.name, dashboard.def.name, chart.def.name
+    );
+    Err(Error::new(SqlState::new("42P08"), message).hint("Rename one of them."))
+}
+
+/// Checks that a dashboard's owner may use each column by which its filters reach a chart.
+pub(crate) fn authorize_filters(ctx: &QueryContext, dashboard: &Object, chart: &Object) -> Result<()> {
+    for filter in dashboard.list_column_filters(ctx)? {
+        let named = list_named_relations(ctx, &chart.def, &chart.parse_query()?)?;
+        let mut reaching = filter.columns.iter().filter(|column| named.contains(&column.oid));
+        reaching.try_for_each(|column| dashboard.authorize_filter(ctx, chart, column))?;
+    }
+    Ok(())
+}
+
 /// Checks that each click uses values that its chart supplies, and passes them to parameters that its target declares.
 pub(crate) fn check_clicks(ctx: &QueryContext, dashboard: &Object, rows: &[Row]) -> Result<()> {
     let catalog = &ctx.snapshot.catalog;
     for row in rows {
         for (position, (chart, _)) in row.charts.iter().enumerate() {
             let mut clicked = Object::by_oid(catalog, chart.oid)?;
-            let mut supplied = Vec::from_iter(dashboard.parameters().iter().map(|parameter| &parameter.name));
+            let passed = dashboard.parameters().iter().filter(|parameter| parameter.binding.is_none());
+            let mut supplied = Vec::from_iter(passed.map(|parameter| &parameter.name));
             for click in row.list_clicks(position) {
                 check_sources(ctx, &clicked, click)?;
                 clicked = match &click.target {

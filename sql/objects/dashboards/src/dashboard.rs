@@ -13,6 +13,7 @@ use sightline_lifecycle::erasure::PersonalData;
 use sightline_lifecycle::kind::{BASE_LEVEL, KindSpec, ObjectHandler, RestorePause, require_clause};
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
+use sightline_storage::catalog::level::DELIVERIES_LEVEL;
 use sightline_storage::cluster::CONSOLE_LEVEL;
 use sightline_syntax::parser::object::{ROW_WIDTH, Row, Source};
 use sightline_types::column::Column;
@@ -23,6 +24,8 @@ use crate::controls;
 
 /// Each panel costs one query per page view.
 const PANELS_MAX: usize = 100;
+const TEXTS_MAX: usize = 100;
+const TEXT_CHARS_MAX: usize = 10_000;
 
 const OPTIONS: &[OptionSpec] = &[
     POLICIES,
@@ -49,8 +52,12 @@ impl ObjectHandler for DashboardHandler {
         object.clauses.refresh.as_deref().map(parse_duration_us).transpose().map(drop)
     }
 
-    /// An older node cannot parse parameters, ON CLICK or REFRESH ON CHANGE.
+    /// An older node cannot parse column filters, text tiles, parameters, ON CLICK or REFRESH ON CHANGE.
     fn find_feature_level(&self, dashboard: &Object) -> u32 {
+        let has_texts = read_rows(dashboard).is_ok_and(|rows| rows.iter().any(|row| !row.texts.is_empty()));
+        if has_texts || dashboard.parameters().iter().any(|parameter| parameter.binding.is_some()) {
+            return DELIVERIES_LEVEL;
+        }
         let has_clicks = read_rows(dashboard).is_ok_and(|rows| rows.iter().any(|row| !row.clicks.is_empty()));
         let is_interactive = has_clicks || dashboard.clauses.parameters.is_some() || dashboard.clauses.is_live;
         if is_interactive { CONSOLE_LEVEL } else { BASE_LEVEL }
@@ -74,6 +81,13 @@ impl ObjectHandler for DashboardHandler {
 
     fn prepare_definition(&self, session: &mut Session, dashboard: &mut Object, _: Option<&Object>) -> Result<()> {
         let ctx = session.context()?;
+        for oid in &dashboard.def.named {
+            let target = Object::by_oid(&ctx.snapshot.catalog, *oid)?;
+            if target.def.kind == ObjectKind::Chart {
+                controls::check_filter_names(dashboard, &target)?;
+                controls::authorize_filters(&ctx, dashboard, &target)?;
+            }
+        }
         controls::check_clicks(&ctx, dashboard, read_rows(dashboard)?)?;
         controls::list_unread(&ctx, dashboard)?
             .into_iter()
@@ -86,15 +100,17 @@ impl ObjectHandler for DashboardHandler {
         if new.def.kind != ObjectKind::Chart {
             return Ok(());
         }
-        let (mut lost, read) = (old.list_read_parameters()?, new.list_read_parameters()?);
-        lost.retain(|name| !read.contains(name));
         let is_affected = |def: &&Arc<ObjectDef>| {
             def.kind == ObjectKind::Dashboard
                 && def.named.contains(&new.def.id.0)
                 && authorize(&ctx.identity, Action::SeeObject(def)).is_ok()
         };
         for def in ctx.snapshot.catalog.objects.values().filter(is_affected) {
-            for parameter in Object::load(def)?.parameters().iter().filter(|own| lost.contains(&own.name.as_str())) {
+            let dashboard = Object::load(def)?;
+            controls::check_filter_names(&dashboard, new)?;
+            let (mut lost, read) = (dashboard.list_reaching(ctx, old)?, dashboard.list_reaching(ctx, new)?);
+            lost.retain(|name| !read.contains(name));
+            for parameter in dashboard.parameters().iter().filter(|own| lost.contains(&own.name.as_str())) {
                 let message = format!(
                     "filter \"{}\" of dashboard \"{}\" no longer applies to chart \"{}\"",
                     parameter.name, def.name, new.def.name
@@ -122,8 +138,11 @@ fn read_rows(dashboard: &Object) -> Result<&[Row]> {
 /// # Errors
 /// 42P17.
 pub fn check_layout(def: &ObjectDef, rows: &[Row]) -> Result<()> {
+    let texts = || rows.iter().flat_map(|row| &row.texts);
     let wrong = if def.named.len() > PANELS_MAX {
         format!("a dashboard can have at most {PANELS_MAX} charts")
+    } else if texts().count() > TEXTS_MAX || texts().any(|text| text.markdown.chars().count() > TEXT_CHARS_MAX) {
+        format!("a dashboard can have at most {TEXTS_MAX} texts of {TEXT_CHARS_MAX} characters")
     } else if rows.iter().any(|row| row.shares().any(|share| share < 0.1) || row.said_width() > ROW_WIDTH) {
         format!("the charts of a row share a WIDTH of {ROW_WIDTH}, of which each needs more than 1")
     } else if rows.iter().filter_map(|row| row.height).any(|height| !(60..=2000).contains(&height)) {

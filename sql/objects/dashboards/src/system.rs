@@ -1,17 +1,20 @@
 //! `sys.charts`, `sys.dashboards`, and the parameters and panels of dashboards.
 
+use std::collections::BTreeMap;
+
 use arrow::array::RecordBatch;
 use sightline_context::catalog::objects::{role_name, schema_name};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::object::Object;
+use sightline_context::object::filter::{BoundColumn, list_named_relations};
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_lifecycle::system::objects::{listed, visible};
 use sightline_storage::catalog::ObjectDef;
-use sightline_syntax::parser::object::Source;
+use sightline_syntax::parser::object::{Source, Tile};
 use sightline_types::error::Result;
-use sightline_types::ids::ObjectId;
+use sightline_types::ids::{ObjectId, TableId, ViewId};
 use sightline_types::object_kind::ObjectKind;
 
 pub(crate) const RELATIONS: &[SystemRelation] = &[
@@ -39,14 +42,33 @@ const CHARTS: &str = "15122\tsys\tcharts\tv
     path:text              The URL path of its PNG image.
     owner:name             The role that owns it.
     comment:text           Its comment, or NULL.
-    read_parameters:_text  The names of the parameters that its query uses.";
+    read_parameters:_text  The names of the parameters that its query uses.
+    relations:jsonb        The relations by which a column filter can reach it, each with `schema` and `relation`.";
 
 fn charts(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Chart), &|chart, _| {
         let parameters = Vec::from_iter(chart.parameters().iter().map(ToString::to_string)).join(", ");
         let read = Vec::from_iter(chart.list_read_parameters()?.into_iter().map(str::to_string));
-        Ok(row(ctx, &chart.def, parameters.into(), ".png").into_iter().chain([read.into()]).collect())
+        let named = list_named_relations(ctx, &chart.def, &chart.parse_query()?)?;
+        let relations = Vec::from_iter(named.into_iter().filter_map(|oid| describe_relation(ctx, oid)));
+        Ok(row(ctx, &chart.def, parameters.into(), ".png")
+            .into_iter()
+            .chain([read.into(), Value::json(&relations)])
+            .collect())
     })
+}
+
+fn describe_relation(ctx: &QueryContext, oid: u32) -> Option<BTreeMap<&str, &str>> {
+    let catalog = &ctx.snapshot.catalog;
+    let table = catalog.table(TableId(oid)).map(|table| (table.schema, &table.name));
+    let (schema, name) = table.or_else(|| catalog.view(ViewId(oid)).map(|view| (view.schema, &view.name)))?;
+    Some(BTreeMap::from([("schema", schema_name(ctx, schema.0)?), ("relation", name)]))
+}
+
+fn describe_column<'a>(ctx: &'a QueryContext, column: &BoundColumn<'a>) -> Option<BTreeMap<&'a str, &'a str>> {
+    let mut described = describe_relation(ctx, column.oid)?;
+    described.insert("column", &column.name.column);
+    Some(described)
 }
 
 const DASHBOARDS: &str = "15123\tsys\tdashboards\tv
@@ -77,7 +99,7 @@ fn dashboards(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordB
         let own = [
             dashboard.option("title").map(str::to_string).into(),
             refresh.into(),
-            Value::json(&std::collections::BTreeMap::from_iter(options)),
+            Value::json(&BTreeMap::from_iter(options)),
             (&def.time_zone).into(),
             def.search_path.clone().into(),
         ];
@@ -94,12 +116,18 @@ const PARAMETERS: &str = "15620\tsys\tdashboard_parameters\tv
     type:text           Its SQL type.
     default_value:text  Its DEFAULT expression, or NULL.
     options:text        The OPTIONS query that lists its choices, or NULL.
-    label:text          The LABEL of its control, or NULL.";
+    label:text          The LABEL of its control, or NULL.
+    binding:text        `values` or `range` for a column filter, or NULL.
+    columns:jsonb       The columns of a column filter, each with `schema`, `relation` and `column`; or NULL.";
 
 fn build_parameters(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     list_parts(ctx, relation, |dashboard| {
+        let filters = dashboard.list_column_filters(ctx).unwrap_or_default();
         let parameters = dashboard.parameters().iter().cloned().zip(1_u32..);
         let rows = parameters.map(|(own, position)| {
+            let filter = filters.iter().find(|filter| filter.parameter.name == own.name);
+            let columns = filter
+                .map(|filter| Vec::from_iter(filter.columns.iter().filter_map(|column| describe_column(ctx, column))));
             vec![
                 position.into(),
                 own.name.into(),
@@ -107,6 +135,8 @@ fn build_parameters(ctx: &QueryContext, relation: &'static Relation) -> Result<R
                 own.default.into(),
                 own.options.into(),
                 own.label.into(),
+                own.binding.map(|binding| binding.kind.name()).into(),
+                columns.map_or(Value::Null, |columns| Value::json(&columns)),
             ]
         });
         rows.collect()
@@ -119,12 +149,13 @@ const PANELS: &str = "15621\tsys\tdashboard_panels\tv
     name:name          The dashboard's name.
     row_number:int4    The panel's row, from 1.
     position:int4      Its place in the row, from 1.
-    chart_id:oid       The OID of the chart that it shows.
+    chart_id:oid       The OID of the chart that it shows; NULL for a text.
     chart_schema:name  The chart's schema.
     chart:name         The chart's name.
     width:int4         Its WIDTH in twelfths of the row; NULL if it shares the remainder.
     height:int4        The row's HEIGHT in pixels; NULL for the default.
-    on_click:text      Its ON CLICK clauses as SQL, or NULL.";
+    on_click:text      Its ON CLICK clauses as SQL, or NULL.
+    text:text          The Markdown of a text, or NULL.";
 
 fn build_panels(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     // The stored names may be outdated.
@@ -136,17 +167,23 @@ fn build_panels(ctx: &QueryContext, relation: &'static Relation) -> Result<Recor
         dashboard.clauses.references().into_iter().for_each(|(_, reference)| reference.name = find_name(reference.oid));
         let (Some(Source::Rows(rows)), mut panels) = (&dashboard.clauses.source, Vec::new()) else { return Vec::new() };
         for (row, row_number) in rows.iter().zip(1_u32..) {
-            for (position, (chart, width)) in row.charts.iter().enumerate() {
-                let clicks = Vec::from_iter(row.list_clicks(position).map(ToString::to_string)).join(" ");
+            for ((tile, width), position) in row.list_tiles().into_iter().zip(1_u32..) {
+                let (chart, clicks, text) = match tile {
+                    Tile::Chart(n) => {
+                        (Some(&row.charts[n].0), Vec::from_iter(row.list_clicks(n).map(ToString::to_string)), None)
+                    }
+                    Tile::Text(markdown) => (None, Vec::new(), Some(markdown.to_string())),
+                };
                 panels.push(vec![
                     row_number.into(),
-                    (position as u32 + 1).into(),
-                    chart.oid.into(),
-                    chart.name.first().into(),
-                    chart.name.last().into(),
+                    position.into(),
+                    chart.map(|chart| chart.oid).into(),
+                    chart.and_then(|chart| chart.name.first()).into(),
+                    chart.and_then(|chart| chart.name.last()).into(),
                     width.map(u64::cast_signed).into(),
                     row.height.map(u64::cast_signed).into(),
-                    Some(clicks).filter(|clicks| !clicks.is_empty()).into(),
+                    Some(clicks.join(" ")).filter(|clicks| !clicks.is_empty()).into(),
+                    text.into(),
                 ]);
             }
         }

@@ -8,7 +8,7 @@ use std::future::ready;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use sightline_context::authorize::Allowed;
+use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::history::History;
 use sightline_context::database::Database;
 use sightline_context::object::options::OptionSpec;
@@ -17,7 +17,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint, Registry};
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
-use sightline_storage::catalog::ObjectDef;
+use sightline_storage::catalog::{ObjectDef, SchemaDef};
 use sightline_storage::command::Op;
 use sightline_storage::jobs::RunEnd;
 use sightline_syntax::parser::object::{Clauses, Name, ObjectStatement, Source, Verb};
@@ -94,6 +94,11 @@ pub trait ObjectHandler: Send + Sync {
     }
 
     // CREATE and ALTER. A restore calls only `check_query`, `add_timer`, `create_relation` and `write_clauses`.
+
+    /// Checks that the role may create such an object in a schema.
+    fn authorize_creation(&self, ctx: &QueryContext, schema: &SchemaDef) -> Result<Allowed> {
+        authorize(&ctx.identity, Action::CreateIn(schema))
+    }
 
     /// May refuse a CREATE OR REPLACE of an existing object.
     fn check_replacement(&self, _old: &Object, _new: &Clauses) -> Result<()> {

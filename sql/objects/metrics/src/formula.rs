@@ -42,8 +42,8 @@ impl Aggregates {
         !call.within_group.is_empty() || sightline_plan::is_aggregate(call) || is_user_defined()
     }
 
-    /// Visits the parts of a formula outside subqueries, outer ones first. `visit` is told whether a part is in an aggregate,
-    /// and returns whether to visit what the part holds.
+    /// Visits the parts of a formula outside subqueries, outer ones first. `visit` receives each part and whether it is inside an
+    /// aggregate, and returns whether to descend into it.
     fn visit(&self, formula: &mut Expr, visit: &mut dyn FnMut(&mut Expr, bool) -> Result<bool>) -> Result<()> {
         let mut parts = Parts { aggregates: self, visit, open: Vec::new(), queries: 0, labels: HashSet::new() };
         walk::tree_mut(formula, &mut parts).break_value().map_or(Ok(()), Err)

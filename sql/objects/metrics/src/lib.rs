@@ -1,4 +1,4 @@
-//! Metrics: measures that are declared once, and computed anew for each grouping.
+//! Metrics: measures that are declared once, and recomputed for each grouping.
 //!
 //! CREATE METRICS makes a view whose query groups by all dimensions and selects all measures (`statement`). So privileges,
 //! dependencies, renames, lineage and the system catalog need no special case. A stored `definition` says which columns are

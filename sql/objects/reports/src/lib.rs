@@ -11,7 +11,6 @@ mod function;
 mod job;
 mod kind;
 mod mail;
-mod markdown;
 mod render;
 mod runs;
 mod table;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use datafusion::logical_expr::lit;
+use sightline_channels::address::find_public_url;
 use sightline_channels::outbox::files::{MailFile, MailOrder, StoredReports};
 use sightline_context::answer::Notice;
 use sightline_context::catalog::rows::Value;
@@ -118,22 +119,18 @@ async fn render_file(ctx: &Arc<QueryContext>, address: &Address) -> Result<Rende
 
 fn describe_link(ctx: &QueryContext, address: &Address, file: &ReportFile, language: Language) -> Result<String> {
     let (name, megabytes) = (&file.name, file.bytes.len() as f64 / 1e6);
-    let Some(base) = find_public_url(ctx) else {
+    let Some(base) = find_public_url(&ctx.database) else {
         let message = format!("{name} has {megabytes:.1} MB, and a mail can attach at most 10 MB");
         return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
             .hint("Set public_url, and the mail will have a link instead."));
     };
     let lifetime = format!("{RETENTION_DAYS} days");
     let terms = Terms { lifetime: Some(&lifetime), ..Terms::default() };
-    let link = format!("{}{}", base.trim_end_matches('/'), address.sign(ctx, &terms)?);
+    let link = format!("{}{}", base.as_str().trim_end_matches('/'), address.sign(ctx, &terms)?);
     Ok(language.pick(
         format!("{name} ({megabytes:.1} MB) is too large to attach. Download it within {RETENTION_DAYS} days:\n{link}"),
         format!("{name}（{megabytes:.1} MB）过大，未作为附件发送。请在 {RETENTION_DAYS} 天内下载：\n{link}"),
     ))
-}
-
-fn find_public_url(ctx: &QueryContext) -> Option<String> {
-    Some(ctx.database.configuration.get().find_parameter("public_url")?.value.clone()).filter(|url| !url.is_empty())
 }
 
 pub(crate) async fn load_files(database: &Arc<Database>, tenant: TenantId, ids: &[String]) -> Result<Vec<MailFile>> {

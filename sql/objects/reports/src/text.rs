@@ -12,8 +12,8 @@ use sightline_channels::template::render_with;
 use sightline_types::error::{Error, Result, SqlState};
 
 use crate::job::Job;
-use crate::markdown::{Paragraph, parse_markdown};
 use crate::table::{Kind, Table, group_digits, parse_short_number, strip_offset};
+use sightline_chart::markdown::{Paragraph, parse_markdown};
 
 /// Noncharacters, which enclose the number of a value.
 const OPEN: char = '\u{fdd0}';

@@ -17,6 +17,8 @@ pub(super) fn list_quoted(catalog: &TenantCatalog, def: &ObjectDef) -> Vec<u32> 
     match def.kind {
         // The tables of a subscription are not all among its dependencies.
         Subscription => list_all_tables(catalog),
+        // The error of a report may quote any table that the report reads.
+        Delivery => list_all_tables(catalog),
         Schedule | Pipeline | Expectation => list_used(&def.clauses).into_iter().chain(def.depends_on()).collect(),
         Alert | Campaign => match list_statements(def) {
             Some(statements) => statements.iter().flat_map(|text| list_used(text)).collect(),

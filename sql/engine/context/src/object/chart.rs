@@ -3,10 +3,12 @@
 use std::ops::ControlFlow;
 
 use sightline_chart::options::is_of_chart;
+use sightline_storage::catalog::{ObjectDef, ViewDef};
 use sightline_syntax::parser::object::{Parameter, Source};
 use sightline_syntax::words::fold;
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::ViewId;
 use sightline_types::object_kind::ObjectKind;
 use sqlparser::ast::{Expr, Query, Value};
 
@@ -47,7 +49,20 @@ impl Object {
     }
 
     /// The query of a chart or endpoint with values in the places of its parameters, which it names or numbers.
-    pub fn bound(&self, mut arguments: Vec<(String, Expr)>, lines: bool) -> Result<Query> {
+    pub fn bound(&self, arguments: Vec<(String, Expr)>, lines: bool) -> Result<Query> {
+        self.bind_query(self.parse_query()?, arguments, lines)
+    }
+
+    /// The stored query of a chart or endpoint.
+    pub fn parse_query(&self) -> Result<Query> {
+        match &self.clauses.source {
+            Some(Source::Query(text)) => parser::query(text),
+            _ => Err(Error::internal("an object with parameters has no query")),
+        }
+    }
+
+    /// As [`bound`](Self::bound), for a query that was made of the stored one.
+    pub fn bind_query(&self, mut query: Query, mut arguments: Vec<(String, Expr)>, lines: bool) -> Result<Query> {
         self.check_arguments(&Vec::from_iter(arguments.iter().map(|(name, _)| name.as_str())))?;
         let (parameters, mut values) = (self.parameters(), Vec::new());
         for Parameter { name, ty, default, .. } in parameters {
@@ -55,10 +70,7 @@ impl Object {
             let value = given.unwrap_or_else(|| parser::parse_expr(default.as_deref().unwrap_or_default()));
             values.push(cast_argument(value?, ty)?);
         }
-        let Some(Source::Query(text)) = &self.clauses.source else {
-            return Err(Error::internal("an object with parameters has no query"));
-        };
-        let (is_chart, mut query) = (self.def.kind == ObjectKind::Chart, parser::query(text)?);
+        let is_chart = self.def.kind == ObjectKind::Chart;
         if is_chart {
             query = chart_call::drawn(&query, "*", lines, Vec::new())?;
         } else {
@@ -102,6 +114,22 @@ impl Object {
         let subject = if is_chart { "Beside options such as width and theme it" } else { "It" };
         let message = format!("{} \"{}\" {problem}", self.def.kind.noun(), self.def.name);
         Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).hint(format!("{subject} takes ({known}).")))
+    }
+}
+
+/// The view as which an object's query is planned: with the object's owner and search path.
+pub fn as_view(def: &ObjectDef) -> ViewDef {
+    ViewDef {
+        id: ViewId(def.id.0),
+        schema: def.schema,
+        name: def.name.clone(),
+        owner: def.owner,
+        query: String::new(),
+        search_path: def.search_path.clone(),
+        columns: Vec::new(),
+        depends_on: def.reads.clone(),
+        comment: None,
+        column_comments: Vec::new(),
     }
 }
 

@@ -57,7 +57,7 @@ fn unquote(text: &str) -> Option<String> {
 }
 
 /// A host name with A-labels, or an address literal in brackets.
-pub(super) fn to_ascii_domain(domain: &str) -> Option<String> {
+pub fn to_ascii_domain(domain: &str) -> Option<String> {
     if let Some(literal) = domain.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
         return literal.trim_start_matches("IPv6:").parse::<std::net::IpAddr>().ok().map(|_| domain.to_string());
     }

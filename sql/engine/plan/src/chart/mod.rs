@@ -6,12 +6,13 @@
 //!     the query
 //! ```
 //! Below the top all is DataFusion's own, so rights, push-down, memory and the caches are those of any query. `call` is the
-//! syntax; a chart that has a name is read as a view is (`named`). `measure` finds out which columns may be summed, and
-//! `rollup` removes the rows that hold totals.
+//! syntax; a chart that has a name is read as a view is (`named`). `measure` finds out which columns may be summed,
+//! `rollup` removes the rows that hold totals, and `paging` numbers the rows of a table.
 
 mod measure;
 pub mod named;
 mod node;
+mod paging;
 mod rollup;
 mod sketch;
 
@@ -21,7 +22,9 @@ use std::sync::Arc;
 use arrow::datatypes::{DataType, FieldRef};
 use datafusion::common::{Column, DFSchema, Result, ScalarValue, TableReference, internal_datafusion_err};
 use datafusion::logical_expr::planner::{PlannedRelation, RelationPlanner, RelationPlannerContext, RelationPlanning};
-use datafusion::logical_expr::{Expr, ExprFunctionExt, ExprSchemable, LogicalPlan, LogicalPlanBuilder, cast, lit};
+use datafusion::logical_expr::{
+    Expr, ExprFunctionExt, ExprSchemable, LogicalPlan, LogicalPlanBuilder, SortExpr, cast, lit,
+};
 use sightline_chart::infer::{self, Asked};
 use sightline_chart::options::{self, Owner};
 use sightline_chart::spec::{Field, Kind, LabelOrder, Mark, Note, Spec};
@@ -132,11 +135,12 @@ impl<'a> Lowering<'a> {
         self.spec.measures = origins.iter().map(|origin| origin.measure()).collect();
         infer::layers(&mut self.spec, asked, &columns, self.input.max_rows() == Some(1))?;
         self.spec.label_order = self.find_label_order(charts);
+        self.spec.set_brand(charts.ctx.settings.get("chart.palette").unwrap_or_default());
         let late = self.set_options()?;
         self.spec.check_size()?;
         let has_levels = self.exclude_totals(&origins)?;
         self.narrow()?;
-        self.rank()?;
+        if self.spec.is_paged() { self.rank_table() } else { self.rank() }?;
         if has_levels {
             self.input = rollup::keep_finest_level(self.input)?;
         }
@@ -276,6 +280,9 @@ impl<'a> Lowering<'a> {
         for (owner, name, value) in self.options.clone() {
             match constant(&value) {
                 Some(text) => self.spec.set(owner, &name, &text)?,
+                None if options::is_of_table(&name) => {
+                    return Err(refused(format!("{name} of a chart must be a literal")));
+                }
                 None => late.push((
                     owner,
                     name,
@@ -344,6 +351,10 @@ impl<'a> Lowering<'a> {
         else {
             return Ok(());
         };
+        self.number_rows(input, keys)
+    }
+
+    fn number_rows(&mut self, input: LogicalPlan, keys: Vec<SortExpr>) -> Result<()> {
         let number = self.context.context_provider().get_window_meta("row_number");
         let number = number.ok_or_else(|| internal_datafusion_err!("row_number is missing"))?.call(Vec::new());
         self.input = LogicalPlanBuilder::from(input).window([number.order_by(keys).build()?.alias(RANK)])?.build()?;

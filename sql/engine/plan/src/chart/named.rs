@@ -11,13 +11,13 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::split_name;
 use sightline_context::chart_call::{self, Call, Source};
 use sightline_context::identity::Identity;
+pub(crate) use sightline_context::object::chart::as_view;
 use sightline_context::object::chart::cast_argument;
 use sightline_context::object::{Object, find_in};
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::{ObjectDef, ViewDef};
 use sightline_syntax::{parser, walk};
-use sightline_types::error::Result;
-use sightline_types::ids::ViewId;
+use sightline_types::error::{Error, Result};
 use sightline_types::object_kind::ObjectKind;
 use sqlparser::ast::{Expr, Query, TableFactor, Value};
 
@@ -25,7 +25,7 @@ use crate::{NameScope, Planned, finish_plan, interrupt, plan_expr, plan_stored};
 
 /// What the name of such a relation begins with.
 pub(crate) const MARK: &str = "\u{1}chart ";
-/// The argument that names a dashboard by which the caller may see the chart.
+/// The argument that names a dashboard by which the caller may see the chart, and whose column filters it may then pass.
 pub const DASHBOARD: &str = "dashboard";
 
 /// Makes a call ready to be planned: its parameters get types. Answers the OID of the chart that it names, if it does.
@@ -97,8 +97,24 @@ pub(crate) fn view(
         sightline_context::routine::refuse_calls(ctx, value)?;
         plan_expr(ctx, value, &DFSchema::empty())?;
     }
-    let publisher = by.as_ref().map(Object::load).transpose()?.filter(|by| by.says("policies", "owner"));
-    Ok((as_view(&def), Object::load(&def)?.bound(arguments, lines)?, publisher.map(|by| as_view(&by.def))))
+    let (chart, by) = (Object::load(&def)?, by.as_ref().map(Object::load).transpose()?);
+    let mut query = chart.parse_query()?;
+    if let Some(by) = &by {
+        by.apply_filters(ctx, &chart, &take_filter_values(by, &mut arguments)?, &mut query)?;
+    }
+    let publisher = by.filter(|by| by.says("policies", "owner"));
+    Ok((as_view(&def), chart.bind_query(query, arguments, lines)?, publisher.map(|by| as_view(&by.def))))
+}
+
+/// Removes the arguments that are a dashboard's column filters. NULL becomes the empty value.
+fn take_filter_values(dashboard: &Object, arguments: &mut Vec<(String, Expr)>) -> Result<Vec<(String, String)>> {
+    let is_filter = |name: &str| dashboard.parameters().iter().any(|own| own.name == name && own.binding.is_some());
+    let read = |(name, value): (String, Expr)| match chart_call::constant(&value) {
+        Some(text) => Ok((name, text)),
+        None if value == Expr::value(Value::Null) => Ok((name, String::new())),
+        None => Err(Error::unsupported(format!("the value of filter \"{name}\" must be a literal"))),
+    };
+    arguments.extract_if(.., |(name, _)| is_filter(name)).map(read).collect()
 }
 
 /// Plans a query that belongs to an object as a chart's query is planned: with the owner's privileges, and with the row policies
@@ -112,22 +128,6 @@ pub fn plan_object_query(ctx: &Arc<QueryContext>, def: &ObjectDef, query: &Query
         let scope = NameScope::session(ctx).enter(ctx, &view, 1)?;
         finish_plan(ctx, plan_stored(ctx, &view, query.clone(), Vec::new(), &scope, None)?, 0, |_| None)
     })
-}
-
-/// The view as which an object's query is planned: with the object's owner and search path.
-pub(crate) fn as_view(def: &ObjectDef) -> ViewDef {
-    ViewDef {
-        id: ViewId(def.id.0),
-        schema: def.schema,
-        name: def.name.clone(),
-        owner: def.owner,
-        query: String::new(),
-        search_path: def.search_path.clone(),
-        columns: Vec::new(),
-        depends_on: def.reads.clone(),
-        comment: None,
-        column_comments: Vec::new(),
-    }
 }
 
 fn find(ctx: &QueryContext, path: &[String], kind: ObjectKind, name: &str) -> Result<Arc<ObjectDef>> {

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use sightline_chart::font::is_ideograph;
-use sightline_chart::options::{Owner, is_of_chart};
+use sightline_chart::options::{Owner, is_of_chart, is_of_table};
 use sightline_chart::spec::{Format, Spec};
 use sightline_chart::write::dashboard::{self, GAP, Panel};
 use sightline_chart::write::html::PageAssets;
@@ -13,7 +13,7 @@ use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_plan::chart::{drawing, named};
 use sightline_syntax::chart_call::CURRENCY_LOCALE;
-use sightline_syntax::parser::object::{ClickAction, Source, written};
+use sightline_syntax::parser::object::{BindingKind, ClickAction, Source, Tile, written};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::function_error::from_function;
 
@@ -26,6 +26,8 @@ use crate::session::Session;
 const ROW_HEIGHT: u64 = 300;
 /// The height of the target of OPEN CHART.
 const OPENED_HEIGHT: u64 = 560;
+/// Of one page of a table.
+const TABLE_ROWS: u64 = 50;
 
 /// What a request asks for, by its argument `panel`.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -65,7 +67,8 @@ impl Board {
         let part = read_part(object, request, panels.len())?;
         let arguments = list_arguments(object, request);
         let objects = || panels.iter().flat_map(|panel| &panel.charts).chain([object]);
-        let is_known = |name: &str| is_reserved(name) || objects().any(|object| has_parameter(object, name));
+        let is_known =
+            |name: &str| is_reserved(name) || is_of_table(name) || objects().any(|object| has_parameter(object, name));
         if let Some((name, _)) = arguments.iter().find(|(name, _)| !is_known(name)) {
             return Err(refuse_unknown(object, "parameter", name));
         }
@@ -82,29 +85,38 @@ impl Board {
             PanelCalls { ctx: &ctx, object, arguments: &arguments, controls: &controls, fixed: &fixed, format, part };
         let (mut numbered, mut described_rows, mut shown) = (panels.iter().enumerate(), Vec::new(), Vec::new());
         for row in rows {
-            let room = board.spec.width - GAP * (row.charts.len() + 1) as f64;
+            let tiles = row.list_tiles();
+            let room = board.spec.width - GAP * (tiles.len() + 1) as f64;
             let (height, mut placed, mut described) = (row.height.unwrap_or(ROW_HEIGHT), Vec::new(), Vec::new());
-            for (share, (number, panel)) in row.shares().zip(&mut numbered) {
+            for (share, (tile, _)) in row.shares().zip(tiles) {
                 let width = (room * share).floor().max(100.0);
+                let place = |drawn, markdown| Panel { width, height: height as f64, drawn, markdown };
+                if let Tile::Text(markdown) = tile {
+                    placed.push(place(Ok(String::new()), Some(markdown.to_string())));
+                    described
+                        .extend(is_page.then(|| json!({"share": share, "html": dashboard::write_tile_html(markdown)})));
+                    continue;
+                }
+                let (number, panel) = numbered.next().ok_or_else(|| Error::internal("a chart has no panel"))?;
                 if part == Part::Whole || part == Part::Panel(number) {
                     let drill = panel.follow_clicks(number, &fixed, part != Part::Whole)?;
                     board.queries.push(calls.write_query(&drill, width, height));
-                    placed.push(Panel { width, height: height as f64, drawn: Err(drill.chart.def.name.clone()) });
+                    placed.push(place(Err(drill.chart.def.name.clone()), None));
                     shown.push(drill);
                 }
                 if is_page {
-                    described.push(json!({"share": share, "steps": panel.describe(&ctx, &fixed)?}));
+                    described.push(json!({"share": share, "steps": panel.describe(&ctx, object, &fixed)?}));
                 }
             }
             board.rows.push(placed);
             described_rows.push(json!({"height": height, "panels": described}));
         }
         if part == Part::Whole && !is_page {
-            let applied = filters::list_applied(&controls, request, &shown)?;
+            let applied = filters::list_applied(&ctx, object, &controls, request, &shown)?;
             dashboard::set_subtitle(&mut board.spec, &applied, ctx.now_us, ctx.settings.time_zone());
         }
         if is_page {
-            let described_controls = session.describe_controls(object, &controls).await?;
+            let described_controls = session.describe_controls(object, &controls, request).await?;
             board.description = json!({
                 "name": build_address_name(&ctx, &object.def).join("."),
                 "title": arguments.iter().rfind(|(name, _)| name == "title").map(|(_, title)| title),
@@ -113,6 +125,8 @@ impl Board {
                 "live": object.clauses.is_live,
                 "refresh_seconds": refresh_s,
                 "free": ctx.login().free_parameters,
+                "logo": ctx.settings.get("chart.logo").filter(|logo| !logo.is_empty()),
+                "accent": dashboard::find_accent(&board.spec),
                 "controls": described_controls,
                 "rows": described_rows,
             })
@@ -137,7 +151,9 @@ impl Board {
         let alt_text = Vec::from_iter(images.iter().flatten().map(|(_, alt_text)| alt_text.as_str())).join(" ");
         self.spec.height = self.rows.iter().map(|row| row[0].height).sum();
         let held = self.spec.pixel_bytes() + 4 * images.iter().flatten().map(|(bytes, _)| bytes.len()).sum::<usize>();
-        for (Panel { drawn, .. }, image) in self.rows.iter_mut().flatten().zip(images) {
+        for (Panel { drawn, .. }, image) in
+            self.rows.iter_mut().flatten().filter(|panel| panel.markdown.is_none()).zip(images)
+        {
             let (Ok(name) | Err(name)) = &*drawn;
             *drawn = image
                 .map(|(bytes, _)| String::from_utf8_lossy(&bytes).into_owned())
@@ -187,7 +203,9 @@ fn build_spec(
 ) -> Result<(Spec, Format)> {
     let mut spec = Spec::new(ctx.settings.zone());
     spec.width = dashboard::WIDTH;
-    let mut options = arguments.iter().filter(|(name, _)| is_of_chart(name));
+    spec.set_brand(ctx.settings.get("chart.palette").unwrap_or_default());
+    dashboard::set_logo(&mut spec, ctx.settings.get("chart.logo").unwrap_or_default());
+    let mut options = arguments.iter().filter(|(name, _)| is_of_chart(name) && !is_of_table(name));
     let applied = options.try_for_each(|(name, value)| spec.set(Owner::Chart, name, value));
     let format = if part == Part::Whole { dashboard::of_panels(request.format) } else { Ok(request.format) };
     spec.format = request.format;
@@ -214,6 +232,9 @@ impl PanelCalls<'_> {
             call.extend([pair("width", &width), pair("height", &height)]);
         }
         call.push(pair("default_title", &chart.def.name));
+        if self.format == Format::Html && !has_parameter(chart, "table_rows") {
+            call.push(pair("table_rows", &TABLE_ROWS));
+        }
         let is_passed = |name: &str| {
             let is_size = matches!(name, "width" | "height");
             let is_option =
@@ -221,9 +242,14 @@ impl PanelCalls<'_> {
             (has_parameter(chart, name) || is_option) && !has_parameter(self.object, name)
         };
         call.extend(self.arguments.iter().filter(|(name, _)| is_passed(name)).map(|(name, value)| pair(name, value)));
-        for control in self.controls.iter().filter(|control| has_parameter(chart, &control.parameter.name)) {
+        let is_taken =
+            |own: &&Control<'_>| own.parameter.binding.is_some() || has_parameter(chart, &own.parameter.name);
+        for control in self.controls.iter().filter(is_taken) {
             let name = &control.parameter.name;
-            let default = control.default.as_ref().filter(|_| self.is_highlighted(drill, name));
+            // Every value of a list can be clicked, whichever are chosen by default.
+            let is_list = control.parameter.binding.as_ref().is_some_and(|binding| binding.kind == BindingKind::Values);
+            let default = if is_list { Some(&None) } else { control.default.as_ref() };
+            let default = default.filter(|_| self.is_highlighted(drill, name));
             call.extend(default.or(control.value.as_ref()).map(|value| (name.clone(), value.clone())));
         }
         call.extend(drill.arguments.iter().map(|(name, value)| pair(name, value)));

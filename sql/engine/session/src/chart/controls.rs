@@ -2,9 +2,11 @@
 
 use futures::TryStreamExt;
 use serde_json::{Value, json};
+use sightline_chart::options::is_of_chart;
 use sightline_context::chart_call::constant;
 use sightline_context::object::Object;
 use sightline_context::object::chart::write_default_query;
+use sightline_context::object::filter::{ColumnFilter, Condition};
 use sightline_plan::chart::named::plan_object_query;
 use sightline_plan::run;
 use sightline_syntax::parser::{self, object::Parameter};
@@ -12,7 +14,7 @@ use sightline_types::codec::cells::Cells;
 use sightline_types::error::{Result, SqlState};
 use sqlparser::ast::{Expr, Query};
 
-use super::Request;
+use super::{Request, SEARCH, is_reserved};
 use crate::session::Session;
 
 /// A control with more choices becomes a text field with suggestions.
@@ -27,6 +29,8 @@ pub(super) struct Control<'a> {
     pub default: Option<Option<String>>,
     /// From the request, or else the default.
     pub value: Option<Option<String>>,
+    /// The value for a reader; none if it narrows nothing.
+    pub shown: Option<String>,
 }
 
 impl Session {
@@ -36,19 +40,25 @@ impl Session {
         board: &'a Object,
         request: &Request,
     ) -> Result<Vec<Control<'a>>> {
-        let mut controls = Vec::new();
+        let (mut controls, filters) = (Vec::new(), board.list_column_filters(&*self.context()?)?);
         for parameter in board.parameters() {
             let literal =
                 parameter.default.as_deref().map(parser::parse_expr).transpose()?.as_ref().and_then(read_literal);
             let default = match (literal, write_default_query(parameter)) {
                 (None, Some(sql)) => {
-                    let (mut rows, _) = self.read_as_owner(board, &sql, &parser::query(&sql)?).await?;
+                    let (mut rows, _) = self.read_as_owner(board, &sql, &parser::query(&sql)?, "").await?;
                     rows.pop().and_then(|mut row| row.pop())
                 }
-                (literal, _) => literal,
+                // A column filter has no chart's default to fall back on.
+                (literal, _) => literal.or(parameter.binding.as_ref().map(|_| None)),
             };
             let given = request.argument(&parameter.name).map(|value| Some(value.clone()).filter(|v| !v.is_empty()));
-            controls.push(Control { parameter, value: given.or_else(|| default.clone()), default });
+            let value = given.or_else(|| default.clone());
+            let shown = match (value.clone().flatten(), find_filter(&filters, parameter)) {
+                (Some(value), Some(filter)) => Condition::parse(filter, &value)?.map(|parsed| parsed.describe(&value)),
+                (value, _) => value,
+            };
+            controls.push(Control { parameter, value, default, shown });
         }
         // Otherwise `DEFAULT current_date` would put every live panel on a timer.
         self.inputs().clear_unstable();
@@ -56,12 +66,24 @@ impl Session {
     }
 
     /// Describes the controls for the page. A parameter that a signature fixes gets no choices, since they name what it hides.
-    pub(super) async fn describe_controls(&mut self, board: &Object, controls: &[Control<'_>]) -> Result<Vec<Value>> {
+    pub(super) async fn describe_controls(
+        &mut self,
+        board: &Object,
+        controls: &[Control<'_>],
+        request: &Request,
+    ) -> Result<Vec<Value>> {
         let values = Vec::from_iter(controls.iter().map(|control| control.value.clone().flatten()));
         let free = self.credential().free_parameters.clone();
-        let mut described = Vec::new();
+        let is_fixed = |name: &String| free.as_ref().is_some_and(|free| !free.contains(name));
+        let own = controls.iter().filter_map(|own| Some((own.parameter.name.clone(), own.value.clone()??)));
+        let is_parameter = |name: &str| !is_of_chart(name) && !is_reserved(name);
+        let mut fixed =
+            Vec::from_iter(request.arguments.iter().filter(|(name, _)| is_parameter(name)).cloned().chain(own));
+        fixed.retain(|(name, value)| is_fixed(name) && !value.is_empty());
+        let (mut described, filters) = (Vec::new(), board.list_column_filters(&*self.context()?)?);
         for Control { parameter, default, .. } in controls {
-            let is_fixed = free.as_ref().is_some_and(|free| !free.contains(&parameter.name));
+            let (is_fixed, mut sql) = (is_fixed(&parameter.name), parameter.options.clone());
+            let search = request.argument(&format!("{SEARCH}{}", parameter.name)).map_or("", String::as_str);
             let mut control = json!({
                 "name": parameter.name,
                 "label": parameter.label.as_ref().unwrap_or(&parameter.name),
@@ -69,11 +91,17 @@ impl Session {
                 "default": default.clone().flatten(),
                 "fixed": is_fixed,
             });
-            if let Some(sql) = parameter.options.as_ref().filter(|_| !is_fixed) {
+            if let Some((filter, binding)) = find_filter(&filters, parameter).zip(parameter.binding.as_ref()) {
+                (control["binding"], control["type"]) = (binding.kind.name().into(), filter.scale.name_type().into());
+                sql = sql.or(filter.write_options(&filters, &fixed, search, OPTIONS_MAX + 1)?);
+            }
+            if let Some(sql) = sql.as_ref().filter(|_| !is_fixed) {
+                // The query of a column filter has searched already, by the rules of SQL.
+                let search = if parameter.options.is_some() { search } else { "" };
                 let query = board.bind_options(sql, &values)?;
                 control["depends_on"] = json!(board.list_parameters_in(&parser::query(sql)?));
                 control["ordered"] = query.order_by.is_some().into();
-                match self.read_as_owner(board, sql, &query).await {
+                match self.read_as_owner(board, sql, &query, &search.to_lowercase()).await {
                     Ok((mut rows, is_complete)) => {
                         rows.retain(|row| {
                             row.first().is_some_and(|value| value.as_ref().is_some_and(|v| !v.is_empty()))
@@ -96,8 +124,15 @@ impl Session {
         Ok(described)
     }
 
-    /// Returns the first rows of a query as text, and whether they are all. `sql` is its text for monitoring and the audit log.
-    async fn read_as_owner(&mut self, board: &Object, sql: &str, query: &Query) -> Result<(Vec<TextRow>, bool)> {
+    /// Returns the first rows of a query that contain `search`, as text, and whether they are all. `sql` is the query's text for
+    /// monitoring and the audit log.
+    async fn read_as_owner(
+        &mut self,
+        board: &Object,
+        sql: &str,
+        query: &Query,
+        search: &str,
+    ) -> Result<(Vec<TextRow>, bool)> {
         let (ctx, statement) = (self.context()?, self.parse(sql)?.remove(0));
         self.begin_statement(&statement);
         self.enforce_time_quota();
@@ -114,13 +149,16 @@ impl Session {
                     if rows.len() == OPTIONS_MAX || bytes > OPTIONS_BYTES_MAX {
                         return Ok((rows, false));
                     }
-                    let mut write = |cells: &Cells| {
+                    let write = |cells: &Cells| {
                         let mut text = Vec::new();
                         cells.write_text(row, &style, &mut text);
-                        bytes += text.len();
                         (!cells.is_null(row)).then(|| String::from_utf8_lossy(&text).into_owned())
                     };
-                    rows.push(TextRow::from_iter(cells.iter().map(&mut write)));
+                    let texts = TextRow::from_iter(cells.iter().map(write));
+                    if search.is_empty() || texts.iter().flatten().any(|text| text.to_lowercase().contains(search)) {
+                        bytes += texts.iter().flatten().map(String::len).sum::<usize>();
+                        rows.push(texts);
+                    }
                 }
             }
             Ok((rows, true))
@@ -129,6 +167,10 @@ impl Session {
         self.end_statement();
         outcome
     }
+}
+
+fn find_filter<'a>(filters: &'a [ColumnFilter<'a>], parameter: &Parameter) -> Option<&'a ColumnFilter<'a>> {
+    filters.iter().find(|filter| filter.parameter.name == parameter.name)
 }
 
 /// The value of a default that needs no query.

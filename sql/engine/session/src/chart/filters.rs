@@ -3,6 +3,7 @@
 use sightline_chart::write::dashboard::Filter;
 use sightline_context::answer::Notice;
 use sightline_context::object::Object;
+use sightline_context::object::filter::parse_conditions;
 use sightline_context::query::QueryContext;
 use sightline_syntax::parser::object::Parameter;
 use sightline_types::error::{Error, Result, SqlState};
@@ -12,11 +13,11 @@ use super::Request;
 use super::controls::Control;
 use super::panel::{Drill, PanelCharts, has_parameter};
 
-/// The names of the charts that do not read a parameter.
-fn list_skipping<'a>(charts: impl IntoIterator<Item = &'a Object>, name: &str) -> Result<Vec<String>> {
+/// The names of the charts that a parameter does not reach.
+fn list_skipping(ctx: &QueryContext, board: &Object, charts: &[&Object], name: &str) -> Result<Vec<String>> {
     let mut names = Vec::new();
     for chart in charts {
-        if !chart.list_read_parameters()?.contains(&name) {
+        if !board.list_reaching(ctx, chart)?.contains(&name) {
             names.push(chart.def.name.clone());
         }
     }
@@ -28,11 +29,16 @@ fn find_label(parameter: &Parameter) -> String {
 }
 
 /// The values that narrow at least one of the shown charts: those of controls, of the charts' own parameters, and of clicks.
-pub(super) fn list_applied(controls: &[Control<'_>], request: &Request, shown: &[Drill<'_>]) -> Result<Vec<Filter>> {
-    let charts = || shown.iter().map(|drill| drill.chart);
-    let mut values =
-        Vec::from_iter(controls.iter().map(|control| (control.parameter, control.value.clone().flatten())));
-    for parameter in charts().flat_map(Object::parameters) {
+pub(super) fn list_applied(
+    ctx: &QueryContext,
+    board: &Object,
+    controls: &[Control<'_>],
+    request: &Request,
+    shown: &[Drill<'_>],
+) -> Result<Vec<Filter>> {
+    let charts = Vec::from_iter(shown.iter().map(|drill| drill.chart));
+    let mut values = Vec::from_iter(controls.iter().map(|control| (control.parameter, control.shown.clone())));
+    for parameter in charts.iter().flat_map(|chart| chart.parameters()) {
         if values.iter().all(|(known, _)| known.name != parameter.name) {
             values.push((parameter, request.argument(&parameter.name).cloned()));
         }
@@ -40,7 +46,7 @@ pub(super) fn list_applied(controls: &[Control<'_>], request: &Request, shown: &
     let mut filters = Vec::new();
     for (parameter, value) in values {
         let Some(value) = value else { continue };
-        let skipped = list_skipping(charts(), &parameter.name)?;
+        let skipped = list_skipping(ctx, board, &charts, &parameter.name)?;
         if skipped.len() < shown.len() {
             filters.push(Filter { label: find_label(parameter), value, skipped });
         }
@@ -57,18 +63,19 @@ pub(super) fn list_applied(controls: &[Control<'_>], request: &Request, shown: &
 /// Checks the values that a signature is about to fix, and warns of the panels that one of them leaves unfiltered.
 ///
 /// # Errors
-/// 22023 if no chart reads one: the link would show the rows that it was meant to hide.
+/// 22023 if one is invalid, or no chart reads it: the link would show the rows that it was meant to hide.
 pub(super) fn check_fixed(ctx: &QueryContext, object: &Object, request: &Request, free: &[String]) -> Result<()> {
     let panels = PanelCharts::load_all(ctx, object)?;
     let mut charts = Vec::from_iter(panels.iter().flat_map(|panel| &panel.charts));
     charts.extend(Some(object).filter(|object| object.def.kind == ObjectKind::Chart));
     let (noun, own_name) = (object.def.kind.noun(), &object.def.name);
+    parse_conditions(&object.list_column_filters(ctx)?, &request.arguments)?;
     for (name, value) in &request.arguments {
         let is_declared = charts.iter().chain([&object]).any(|declaring| has_parameter(declaring, name));
         if !is_declared || value.is_empty() || free.contains(name) {
             continue;
         }
-        let skipped = list_skipping(charts.iter().copied(), name)?;
+        let skipped = list_skipping(ctx, object, &charts, name)?;
         if skipped.len() == charts.len() {
             let message = format!("nothing in {noun} \"{own_name}\" reads parameter \"{name}\"");
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message)

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use arrow::array::{AsArray, RecordBatch};
 use arrow::datatypes::DataType;
 use futures::{StreamExt, TryStreamExt};
-use sightline_chart::options::is_of_chart;
+use sightline_chart::options::{is_of_chart, is_of_table};
 use sightline_chart::spec::Format;
 use sightline_chart::write::html::PageAssets;
 use sightline_context::authorize::{Action, authorize};
@@ -43,6 +43,8 @@ const SHORT: [(&str, &str); 6] =
 const PANEL: &str = "panel";
 /// The prefix of the argument that holds the clicked values of a panel, as in `drill.2=[["east"]]`.
 const DRILL: &str = "drill.";
+/// The prefix of the argument that searches the options of a control, as in `search.p_state=tex`.
+const SEARCH: &str = "search.";
 /// Panels whose queries run at a time.
 const PANELS_AT_ONCE: usize = 4;
 
@@ -128,10 +130,10 @@ fn split_quoted_name(text: &str) -> Name {
 
 /// Whether a name means something else than a parameter in a call or an address.
 pub fn is_reserved(name: &str) -> bool {
-    // Charts had parameters called `rise` before it became an option. Such a parameter hides the option.
-    is_of_chart(name) && name != "rise"
+    // Charts had parameters with these names before they became options. Such a parameter hides the option.
+    is_of_chart(name) && name != "rise" && !is_of_table(name)
         || SHORT.iter().any(|(short, _)| *short == name)
-        || name.starts_with(DRILL)
+        || [DRILL, SEARCH].iter().any(|prefix| name.starts_with(prefix))
         || [PANEL, named::DASHBOARD, token::SIGNATURE].contains(&name)
 }
 
@@ -201,7 +203,10 @@ impl Session {
             }
         };
         let statements = queries.iter().map(|sql| Ok(self.parse(sql)?.remove(0))).collect::<Result<Vec<_>>>()?;
-        self.begin_statement(&statements[0]);
+        // A dashboard may have only texts.
+        self.begin_statement(
+            &*statements.first().cloned().map_or_else(|| self.parse("SELECT").map(|mut all| all.remove(0)), Ok)?,
+        );
         self.enforce_time_quota();
         let board = board.filter(|board| board.part == Part::Whole);
         let drawn = Box::pin(drawn(self.context()?, request, &statements, board, known)).await;
@@ -231,7 +236,7 @@ async fn drawn(
     );
     // The statements hold the current defaults, and the description holds the choices of the controls.
     let texts = Vec::from_iter(statements.iter().map(|statement| statement.text.as_str()));
-    let description = board.as_ref().map(|board| board.description.as_str());
+    let description = board.as_ref().map(|board| (board.description.as_str(), ctx.settings.get("chart.logo")));
     let mut etag = versions.map(|versions| identity(&(asker, format!("{request:?}"), texts, description, versions)));
     if let Some(etag) = etag.take_if(|etag| known.contains(etag.as_str())) {
         return Ok(Picture { etag, ..Picture::default() });

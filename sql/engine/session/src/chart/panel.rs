@@ -130,10 +130,16 @@ impl<'a> PanelCharts<'a> {
     }
 
     /// Describes each chart for the page, with its click if the viewer may make it.
-    pub(super) fn describe(&self, ctx: &QueryContext, fixed: &FixedParameters<'_>) -> Result<Vec<Value>> {
+    pub(super) fn describe(
+        &self,
+        ctx: &QueryContext,
+        board: &Object,
+        fixed: &FixedParameters<'_>,
+    ) -> Result<Vec<Value>> {
         let describe_step = |(depth, chart): (usize, &Object)| {
             let click = self.clicks.get(depth).map(|click| describe_click(ctx, click, fixed)).transpose()?;
-            let (parameters, reads) = (list_parameter_names(chart), chart.list_read_parameters()?);
+            let (mut parameters, reads) = (list_parameter_names(chart), board.list_reaching(ctx, chart)?);
+            parameters.extend(reads.iter().filter(|name| !has_parameter(chart, name)));
             Ok(json!({"chart": chart.def.name, "parameters": parameters, "reads": reads, "click": click}))
         };
         self.charts.iter().enumerate().map(describe_step).collect()

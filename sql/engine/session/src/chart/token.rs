@@ -21,17 +21,21 @@ use sightline_types::ids::TenantId;
 use sightline_types::object_kind::ObjectKind;
 
 use super::panel::has_parameter;
-use super::{DRILL, PANEL, Request, build_address_name, filters};
+use super::{DRILL, PANEL, Request, SEARCH, build_address_name, filters};
 use crate::delegation::Delegate;
 
 /// The argument of an address that holds its pass.
 pub const SIGNATURE: &str = "signature";
 
+/// The options by which a viewer sorts, pages and pivots a table.
+const TABLE_VIEW: [&str; 3] = ["table_sort", "table_offset", "table_pivot"];
+
 impl Request {
     /// Whether a signature leaves this argument open: a page asks for its own pictures again, in other sizes and ranges.
     fn is_free(&self, name: &str) -> bool {
-        let is_drill = self.kind == ObjectKind::Dashboard && name.starts_with(DRILL);
-        self.format == Format::Html && (is_drill || [PANEL, "width", "x_min", "x_max"].contains(&name))
+        let is_of_page = name.starts_with(DRILL) || name.starts_with(SEARCH) || TABLE_VIEW.contains(&name);
+        let is_of_page = self.kind == ObjectKind::Dashboard && is_of_page;
+        self.format == Format::Html && (is_of_page || [PANEL, "width", "x_min", "x_max"].contains(&name))
     }
 }
 

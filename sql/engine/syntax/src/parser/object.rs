@@ -8,6 +8,8 @@ pub mod campaign;
 pub mod clauses;
 mod dashboard;
 pub mod data;
+pub mod delivery;
+mod filter;
 mod report;
 pub mod trigger;
 mod written;
@@ -20,7 +22,8 @@ use sqlparser::tokenizer::{Location, Token};
 
 pub use self::clauses::Row;
 pub use self::clauses::{Clauses, Command, Mode, OptionValue, Parameter, Reference, Route, Source};
-pub use self::dashboard::{Click, ClickAction};
+pub use self::dashboard::{Click, ClickAction, TextTile, Tile};
+pub use self::filter::{Binding, BindingKind, FilterColumn};
 pub use self::report::{Block, TableBlock};
 pub use self::trigger::TriggerClause;
 use self::trigger::{duration, moment, zone};
@@ -174,6 +177,7 @@ macro_rules! tag {
             ObjectKind::Pipeline => concat!($verb, " PIPELINE"),
             ObjectKind::Subscription => concat!($verb, " SUBSCRIPTION"),
             ObjectKind::Expectation => concat!($verb, " EXPECTATION"),
+            ObjectKind::Delivery => concat!($verb, " DELIVERY"),
         }
     };
 }
@@ -255,6 +259,7 @@ pub(super) fn kind_at(p: &Parser, n: usize, plural: bool) -> Option<(ObjectKind,
     ObjectKind::ALL.into_iter().find_map(|kind| {
         let noun = match (kind, plural) {
             (ObjectKind::Entity, true) => "entities".to_string(),
+            (ObjectKind::Delivery, true) => "deliveries".to_string(),
             (_, true) => format!("{}s", kind.noun()),
             (_, false) => kind.noun().to_string(),
         };

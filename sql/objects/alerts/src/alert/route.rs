@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use sightline_channels::attachment::{Figure, Subject};
 use sightline_channels::outbox::{Fields, Notification, Outbox, Reported};
+use sightline_channels::subscribers::{Subscriber, list_subscribers};
 use sightline_context::digest::identity;
 use sightline_context::duration::parse_duration_us;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_storage::command::Op;
-use sightline_syntax::parser::object::Route;
+use sightline_syntax::parser::object::{Reference, Route};
 use sightline_types::alert::Event;
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
@@ -39,9 +41,19 @@ pub(super) fn route(
     transitions: &mut [Transition],
     t: i64,
 ) -> Result<Vec<Op>> {
-    let Some(routes) = &alert.clauses.notify else { return Ok(Vec::new()) };
+    if !transitions.iter().any(is_eventful) {
+        return Ok(Vec::new());
+    }
+    let (routes, subscribers) =
+        (alert.clauses.notify.as_deref().unwrap_or_default(), list_subscribers(ctx, &alert.def));
+    if routes.is_empty() && subscribers.is_empty() {
+        return Ok(Vec::new());
+    }
     let news = news(transitions, t, || Suppressors::of(ctx, alert))?;
     let mut ops = Vec::new();
+    for subscriber in subscribers.iter().filter(|_| !news.is_empty()) {
+        ops.extend(notify_subscriber(ctx, alert, subscriber, &news, t)?);
+    }
     for (number, route) in routes.iter().enumerate().filter(|_| !news.is_empty()) {
         let mut outbox = Outbox::of(&ctx.snapshot, route.channel.oid)?;
         let stateful = outbox.channel.says("stateful", "true");
@@ -57,6 +69,39 @@ pub(super) fn route(
         ops.extend(outbox.finish()?);
     }
     Ok(ops)
+}
+
+/// A subscriber gets what a route with the default events would. Suppressed ones are not recorded for each person.
+fn notify_subscriber(
+    ctx: &QueryContext,
+    alert: &Object,
+    subscriber: &Subscriber,
+    news: &[News<'_>],
+    t: i64,
+) -> Result<Vec<Op>> {
+    let Subscriber { delivery, channel, .. } = subscriber;
+    let route = Route {
+        channel: Reference { name: Vec::new(), oid: channel.def.id.0 },
+        template: None,
+        events: None,
+        min_severity: None,
+    };
+    let mut outbox = Outbox::of(&ctx.snapshot, channel.def.id.0)?;
+    // The OID is above the number of any route, so the ids differ.
+    let built = build_notifications(ctx, alert, (delivery.def.id.0 as usize, &route), news, t, false)?;
+    for (notification, _) in built.into_iter().filter(|(_, suppressed_by)| suppressed_by.is_none()) {
+        let mut figure = figure(ctx, alert, &notification).filter(|_| channel.shows_charts());
+        if let Some(Figure { subject: Subject::Object { role, .. }, .. }) = &mut figure {
+            *role = delivery.def.owner.0;
+        }
+        let (addressee, zone) = (Some(subscriber.build_addressee(ctx)?), delivery.def.time_zone.clone());
+        outbox.queue(Notification { figure, addressee, zone, ..notification });
+    }
+    outbox.finish()
+}
+
+fn is_eventful(transition: &Transition) -> bool {
+    transition.event.is_some() || transition.instance.owed
 }
 
 /// The notifications of one route, each with what suppresses it.
@@ -140,7 +185,7 @@ fn news<'a, 'b>(
     t: i64,
     find_suppressors: impl FnOnce() -> Result<Suppressors<'b>>,
 ) -> Result<Vec<News<'a>>> {
-    let mut eventful = transitions.iter_mut().filter(|x| x.event.is_some() || x.instance.owed).peekable();
+    let mut eventful = transitions.iter_mut().filter(|transition| is_eventful(transition)).peekable();
     if eventful.peek().is_none() {
         return Ok(Vec::new());
     }

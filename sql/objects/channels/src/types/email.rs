@@ -4,6 +4,7 @@ use sightline_context::object::mailbox::parse_mailboxes;
 use sightline_context::object::options::{Omitted, OptionSpec, PORT, SWITCH, Takes};
 
 use super::{Addressing, ChannelType};
+use crate::markup::Markup;
 use crate::sending::Transport;
 
 pub(super) const TYPE: ChannelType = ChannelType {
@@ -11,6 +12,7 @@ pub(super) const TYPE: ChannelType = ChannelType {
         contacts: &["email"],
         is_address: |text| parse_mailboxes(text).is_some_and(|all| all.len() == 1),
     }),
+    choose_markup: |is_markdown| is_markdown.then_some(Markup::Mail),
     ..ChannelType::new("email", OPTIONS, Transport::Smtp)
 };
 
@@ -22,6 +24,8 @@ const OPTIONS: &[OptionSpec] = &[
     ("password", Takes::Secret, Omitted::Unset),
     ("helo", Takes::HostName, Omitted::Unset),
     ("sender", Takes::Address, Omitted::Refused),
+    ("reply_to", Takes::Address, Omitted::Unset),
+    (crate::subscribers::DOMAINS, Takes::Text, Omitted::Unset),
     ("recipients", Takes::Addresses, Omitted::Unset),
     ("charts", SWITCH, Omitted::Is("true")),
 ];

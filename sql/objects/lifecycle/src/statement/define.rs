@@ -47,7 +47,7 @@ pub async fn create(session: &mut Session, create: &CreateObject) -> Result<()> 
     let (ctx, kind, handler) = (session.context()?, create.kind, find_handler(create.kind));
     let (schema, name) = resolve_creation(&ctx, &object_name(&create.name))?;
     let name = names::new_name(&name)?;
-    let mut allowed = authorize(&ctx.identity, Action::CreateIn(&*names::schema_by_id(&ctx, schema)?))?;
+    let mut allowed = handler.authorize_creation(&ctx, &*names::schema_by_id(&ctx, schema)?)?;
     let namesakes = ctx.snapshot.catalog.objects_named(kind, schema, &name);
     let old = namesakes.iter().find(|def| def.locale == handler.find_locale(&create.clauses));
     // OR REPLACE does not apply to a relation of another kind.

@@ -5,9 +5,9 @@ use sightline_types::error::Result;
 
 use super::{Output, Writer};
 use crate::job::Job;
-use crate::markdown::Paragraph;
 use crate::render::Panel;
 use crate::table::{Kind, RowKind, Table};
+use sightline_chart::markdown::Paragraph;
 
 /// Without it Excel reads the file in the system's legacy encoding.
 const BYTE_ORDER_MARK: &str = "\u{feff}";

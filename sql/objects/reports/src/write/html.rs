@@ -1,13 +1,13 @@
 //! A report as one HTML page that loads nothing and runs no script.
 
-use sightline_chart::write::Escaped;
+use sightline_chart::write::{Escaped, prose};
 use sightline_types::error::Result;
 
 use super::display::DisplayTable;
 use super::{Output, Writer};
-use crate::markdown::{Marker, Paragraph, Role, Span};
 use crate::render::{Panel, Rendering};
 use crate::table::{Kind, RowKind, Table};
+use sightline_chart::markdown::Paragraph;
 
 const STYLE: &str = include_str!("report.css");
 const POLICY: &str = "default-src 'none'; img-src data:; style-src 'unsafe-inline'";
@@ -34,51 +34,9 @@ impl<'a> HtmlWriter<'a> {
     }
 }
 
-fn write_span(span: &Span) -> String {
-    let mut html = Escaped(&span.text).to_string();
-    for (tag, _) in [("code", span.code), ("em", span.italic), ("strong", span.bold)].iter().filter(|(_, is)| *is) {
-        html = format!("<{tag}>{html}</{tag}>");
-    }
-    match &span.link {
-        Some(link) => format!(r#"<a href="{}" rel="noreferrer">{html}</a>"#, Escaped(link)),
-        None => html,
-    }
-}
-
 impl Writer for HtmlWriter<'_> {
     fn write_text(&mut self, paragraphs: Vec<Paragraph>) -> Result<()> {
-        // The tags of the open lists, each of which has an open item.
-        let (mut html, mut lists) = (String::new(), Vec::<&str>::new());
-        let close_lists = |html: &mut String, lists: &mut Vec<&str>, depth: usize| {
-            html.extend(lists.drain(depth.min(lists.len())..).rev().map(|tag| format!("</li></{tag}>")));
-        };
-        for paragraph in &paragraphs {
-            close_lists(&mut html, &mut lists, paragraph.depth);
-            if let Some(marker) = paragraph.marker {
-                let (tag, item) = match marker {
-                    Marker::Bullet => ("ul", "<li>".to_string()),
-                    Marker::Number(number) => ("ol", format!(r#"<li value="{number}">"#)),
-                };
-                if lists.len() == paragraph.depth && lists.last() == Some(&tag) {
-                    html += &format!("</li>{item}");
-                } else {
-                    close_lists(&mut html, &mut lists, paragraph.depth - 1);
-                    html += &format!("<{tag}>{item}");
-                    lists.push(tag);
-                }
-            }
-            let text = String::from_iter(paragraph.spans.iter().map(write_span));
-            let element = match paragraph.role {
-                Role::Body => format!("<p>{text}</p>"),
-                // The title is the only h1.
-                Role::Heading(level) => format!("<h{0}>{text}</h{0}>", level.max(2)),
-                Role::Code => format!("<pre>{text}</pre>"),
-                Role::Rule => "<hr>".to_string(),
-            };
-            html += &if paragraph.is_quoted { format!("<blockquote>{element}</blockquote>") } else { element };
-        }
-        close_lists(&mut html, &mut lists, 0);
-        self.out.push(html + "\n")
+        self.out.push(prose::write_html(&paragraphs) + "\n")
     }
 
     fn write_charts(&mut self, panels: Vec<Panel>) -> Result<()> {

@@ -4,9 +4,9 @@ use serde_json::{Map, Value as Json, json};
 use sightline_types::error::Result;
 
 use super::{Output, Writer};
-use crate::markdown::Paragraph;
 use crate::render::{Panel, Rendering};
 use crate::table::{RowKind, Table};
+use sightline_chart::markdown::Paragraph;
 
 pub(super) struct JsonWriter<'a> {
     rendering: &'a Rendering,

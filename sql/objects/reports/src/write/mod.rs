@@ -17,9 +17,9 @@ use sightline_types::error::{Error, Result, SqlState};
 
 use crate::format::Format;
 use crate::job::Job;
-use crate::markdown::Paragraph;
 use crate::render::{Panel, Rendering};
 use crate::table::Table;
+use sightline_chart::markdown::Paragraph;
 
 /// A report is one value, held in memory.
 const FILE_BYTES_MAX: usize = 256 << 20;

@@ -79,6 +79,9 @@ pub(super) fn rewrite_levels(clauses: &mut Clauses, rewrite: impl Fn(&str) -> Re
     if matches!(clauses.source, Some(Source::Rows(_))) {
         for parameter in clauses.parameters.iter_mut().flatten() {
             parameter.options = parameter.options.as_deref().map(&rewrite).transpose()?;
+            for column in parameter.binding.iter_mut().flat_map(|binding| &mut binding.columns) {
+                column.follow_query(&rewrite(&column.write_query())?);
+            }
             parameter.default.iter_mut().try_for_each(|default| rewrite_expression(default, &rewrite))?;
         }
     }

@@ -67,6 +67,7 @@ pub struct Clauses {
     pub inhibited: Option<(Vec<Reference>, Vec<String>)>,
     pub campaign: Option<Box<CampaignClauses>>,
     pub data: DataClauses,
+    pub delivery: super::delivery::DeliveryClauses,
     /// FOR CAMPAIGN of a template.
     pub for_campaign: Option<()>,
     pub options: Vec<(String, OptionValue)>,
@@ -93,30 +94,35 @@ pub struct Parameter {
     pub options: Option<String>,
     /// The caption of a dashboard's control, or of a report's parameter.
     pub label: Option<String>,
+    /// The columns of a dashboard's column filter. Its type is then `text`.
+    pub binding: Option<super::Binding>,
 }
 
-/// Charts that stand side by side in a dashboard.
+/// Charts and texts that stand side by side in a dashboard.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Row {
     /// Each with its WIDTH in twelfths, if that is said.
     pub charts: Vec<(Reference, Option<u64>)>,
     /// Each ON CLICK, with the position of its chart.
     pub clicks: Vec<(usize, Click)>,
+    /// From left to right.
+    pub texts: Vec<super::TextTile>,
     /// In pixels.
     pub height: Option<u64>,
 }
 
 impl Row {
     pub fn said_width(&self) -> u64 {
-        self.charts.iter().filter_map(|(_, width)| *width).fold(0, u64::saturating_add)
+        self.list_tiles().into_iter().filter_map(|(_, width)| width).fold(0, u64::saturating_add)
     }
 
-    /// How much of the row each chart has. Those without a WIDTH share what is left.
+    /// How much of the row each tile has. Those without a WIDTH share what is left.
     pub fn shares(&self) -> impl Iterator<Item = f64> {
+        let tiles = self.list_tiles();
         let (said, others) =
-            (self.said_width() as f64, self.charts.iter().filter(|(_, width)| width.is_none()).count() as f64);
+            (self.said_width() as f64, tiles.iter().filter(|(_, width)| width.is_none()).count() as f64);
         let whole = if others > 0.0 { super::ROW_WIDTH as f64 } else { said.max(1.0) };
-        self.charts.iter().map(move |(_, width)| width.map_or((whole - said) / others, |width| width as f64) / whole)
+        tiles.into_iter().map(move |(_, width)| width.map_or((whole - said) / others, |width| width as f64) / whole)
     }
 }
 
@@ -219,9 +225,9 @@ impl Clauses {
         self.options.extend(new.options);
         let is_live = new.is_live || self.is_live && new.refresh.is_none();
         self.refresh = self.refresh.filter(|_| !is_live);
-        let data = self.data.merge(new.data);
+        let (data, delivery) = (self.data.merge(new.data), self.delivery.merge(new.delivery));
         macro_rules! laid_over {
-            ($($field:ident)+) => { Clauses { $($field: new.$field.or(self.$field),)+ options: self.options, is_live, data } };
+            ($($field:ident)+) => { Clauses { $($field: new.$field.or(self.$field),)+ options: self.options, is_live, data, delivery } };
         }
         laid_over!(campaign for_campaign
             columns on key mode trigger of_type contact locale zone format subject body condition severity levels pending
@@ -247,6 +253,7 @@ impl Clauses {
                 all.push((ObjectKind::Secret, secret));
             }
         }
+        all.extend(self.delivery.list_references());
         all.extend(self.chart.as_mut().map(|chart| (ObjectKind::Chart, chart)));
         all.extend(self.campaign.iter_mut().flat_map(|campaign| campaign.list_references()));
         let rows = match &mut self.source {
@@ -286,7 +293,10 @@ pub(super) fn clauses(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<Cl
         && !p.consume_tokens(&[Token::LParen, Token::RParen])
         && p.peek_token_ref().token == Token::LParen
     {
-        all.parameters = Some(list(p, |p| parameter(p, text).and_then(|own| dashboard::parse_control(p, text, own)))?);
+        all.parameters = Some(list(p, |p| {
+            let own = super::filter::parse_filter(p, text)?.map_or_else(|| parameter(p, text), Ok)?;
+            dashboard::parse_control(p, text, own)
+        })?);
     }
     // The WHEN clauses without THEN; they take the alert's SEVERITY, which may follow them.
     let mut without_then = Vec::new();
@@ -318,6 +328,11 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
     };
     if kind == ObjectKind::Campaign
         && let Some(is_repeated) = campaign::parse_clause(p, text, c.campaign.get_or_insert_default())?
+    {
+        return Ok(Some(is_repeated));
+    }
+    if kind == ObjectKind::Delivery
+        && let Some(is_repeated) = super::delivery::parse_clause(p, &mut c.delivery)?
     {
         return Ok(Some(is_repeated));
     }
@@ -494,7 +509,7 @@ fn parameter(p: &mut Parser, text: &str) -> Result<Parameter, ParserError> {
 pub fn row(p: &mut Parser) -> Result<Row, ParserError> {
     expect(p, "ROW")?;
     let charts = list(p, |p| Ok((reference(p)?, behind(p, "WIDTH", |p| p.parse_literal_uint())?)))?;
-    Ok(Row { charts, clicks: Vec::new(), height: behind(p, "HEIGHT", |p| p.parse_literal_uint())? })
+    Ok(Row { charts, height: behind(p, "HEIGHT", |p| p.parse_literal_uint())?, ..Row::default() })
 }
 
 fn route(p: &mut Parser) -> Result<Route, ParserError> {

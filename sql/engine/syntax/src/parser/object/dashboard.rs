@@ -1,4 +1,4 @@
-//! The syntax that only dashboards have: parameters as controls, and ON CLICK.
+//! The syntax that only dashboards have: parameters as controls, text tiles, and ON CLICK.
 
 use std::fmt::{self, Display, Formatter};
 
@@ -8,7 +8,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
 use super::{Parameter, Reference, Row, behind, once, parts, query, written};
-use crate::parser::tokens::{expect, name, string, words};
+use crate::parser::tokens::{expect, is_word, name, string, words};
 
 /// One ON CLICK clause.
 #[derive(Clone, Debug, PartialEq)]
@@ -49,7 +49,34 @@ impl ClickAction {
     }
 }
 
+/// Markdown in a row.
+#[derive(Clone, Debug, PartialEq)]
+pub struct TextTile {
+    /// How many of the row's charts precede it.
+    pub after_charts: usize,
+    pub markdown: String,
+    pub width: Option<u64>,
+}
+
+/// What a place in a row shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tile<'a> {
+    /// A position in [`Row::charts`].
+    Chart(usize),
+    Text(&'a str),
+}
+
 impl Row {
+    /// Its charts and texts from left to right, each with its WIDTH.
+    pub fn list_tiles(&self) -> Vec<(Tile<'_>, Option<u64>)> {
+        let charts = self.charts.iter().enumerate();
+        let mut tiles = Vec::from_iter(charts.map(|(position, (_, width))| (Tile::Chart(position), *width)));
+        for (texts_before, text) in self.texts.iter().enumerate() {
+            tiles.insert(text.after_charts + texts_before, (Tile::Text(&text.markdown), text.width));
+        }
+        tiles
+    }
+
     /// The clicks of the chart at `position`. Each one after the first applies to the target of its predecessor.
     pub fn list_clicks(&self, position: usize) -> impl Iterator<Item = &Click> {
         self.clicks.iter().filter(move |(of, _)| *of == position).map(|(_, click)| click)
@@ -97,29 +124,37 @@ pub(super) fn parse_control(p: &mut Parser, text: &str, mut parameter: Parameter
     }
 }
 
-/// Parses `ROW (chart [WIDTH n] [ON CLICK …], …) [HEIGHT n]`.
+/// Parses `ROW ({ chart [WIDTH n] [ON CLICK …] | TEXT 'markdown' [WIDTH n] }, …) [HEIGHT n]`.
 pub(super) fn parse_row(p: &mut Parser) -> Result<Row, ParserError> {
     expect(p, "ROW")?;
     p.expect_token(&Token::LParen)?;
-    let (mut charts, mut clicks) = (Vec::new(), Vec::new());
-    loop {
-        let chart = Reference { name: parts(p)?, oid: 0 };
-        let width = behind(p, "WIDTH", |p| p.parse_literal_uint())?;
-        while words(p, &["ON", "CLICK"]) {
-            let click = parse_click(p)?;
-            let is_last = !click.action.is_drill();
-            clicks.push((charts.len(), click));
-            if is_last {
-                break;
-            }
-        }
-        charts.push((chart, width));
-        if !p.consume_token(&Token::Comma) {
+    let mut row = Row::default();
+    p.parse_comma_separated(|p| parse_tile(p, &mut row))?;
+    p.expect_token(&Token::RParen)?;
+    Ok(Row { height: behind(p, "HEIGHT", |p| p.parse_literal_uint())?, ..row })
+}
+
+fn parse_tile(p: &mut Parser, row: &mut Row) -> Result<(), ParserError> {
+    let parse_width = |p: &mut Parser| behind(p, "WIDTH", |p| p.parse_literal_uint());
+    // A chart or schema may be called `text`.
+    let is_name =
+        matches!(p.peek_nth_token_ref(1).token, Token::Word(_) | Token::Period | Token::Comma | Token::RParen);
+    if is_word(p, 0, "TEXT") && !is_name {
+        p.advance_token();
+        row.texts.push(TextTile { after_charts: row.charts.len(), markdown: string(p)?, width: parse_width(p)? });
+        return Ok(());
+    }
+    let chart = (Reference { name: parts(p)?, oid: 0 }, parse_width(p)?);
+    while words(p, &["ON", "CLICK"]) {
+        let click = parse_click(p)?;
+        let is_last = !click.action.is_drill();
+        row.clicks.push((row.charts.len(), click));
+        if is_last {
             break;
         }
     }
-    p.expect_token(&Token::RParen)?;
-    Ok(Row { charts, clicks, height: behind(p, "HEIGHT", |p| p.parse_literal_uint())? })
+    row.charts.push(chart);
+    Ok(())
 }
 
 fn parse_click(p: &mut Parser) -> Result<Click, ParserError> {

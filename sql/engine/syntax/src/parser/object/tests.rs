@@ -195,6 +195,10 @@ impl Chance {
                 Clauses { campaign: Some(Box::new(campaign)), ..none }
             }
             ObjectKind::Secret => none,
+            ObjectKind::Delivery => {
+                let target = Some((self.one_of(&[ObjectKind::Dashboard, ObjectKind::Alert]), self.reference()));
+                Clauses { delivery: delivery::DeliveryClauses { target, channel: on, to: self.maybe() }, ..none }
+            }
             ObjectKind::Pipeline => {
                 let data = data::DataClauses {
                     table: Some(self.reference()),
@@ -244,6 +248,11 @@ impl Chance {
                 let row = |c: &mut Chance| Row {
                     charts: c.several(|c| (c.reference(), c.some(|_| 4))),
                     clicks: Vec::from_iter(c.some(click)),
+                    texts: Vec::from_iter(c.maybe().map(|markdown| TextTile {
+                        after_charts: c.one_of(&[0, 1]),
+                        markdown,
+                        width: c.some(|_| 3),
+                    })),
                     height: c.some(|_| 200),
                 };
                 let control = |c: &mut Chance| Parameter {
@@ -252,6 +261,10 @@ impl Chance {
                     default: c.some(Chance::condition),
                     options: c.some(|_| "SELECT a FROM t -- )".to_string()),
                     label: c.maybe(),
+                    binding: c.some(|c| Binding {
+                        kind: c.one_of(&[BindingKind::Values, BindingKind::Range]),
+                        columns: c.several(|c| FilterColumn { relation: vec![c.word()], column: c.word() }),
+                    }),
                 };
                 let (parameters, refresh) = (self.some(|c| c.several(control)), self.maybe());
                 let is_live = refresh.is_none() && self.below(2) == 0;

@@ -49,6 +49,7 @@ impl Clauses {
             _ => (None, word(&self.of_type)),
         };
         line("TYPE ", type_first);
+        self.delivery.write_clauses().for_each(|clause| line("", Some(clause)));
         let mut data = self.data.write_clauses(kind).into_iter();
         if kind == ObjectKind::Expectation {
             line("", data.next());
@@ -116,7 +117,8 @@ impl Display for Source {
 impl Display for Parameter {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         let ended = |text: &String| if text.contains("--") { format!("{text}\n") } else { text.clone() };
-        write!(f, "{} {}{}", name(&self.name), ended(&self.ty), behind(" DEFAULT ", self.default.as_ref().map(ended)))?;
+        let ty = self.binding.as_ref().map_or_else(|| ended(&self.ty), ToString::to_string);
+        write!(f, "{} {ty}{}", name(&self.name), behind(" DEFAULT ", self.default.as_ref().map(ended)))?;
         let options = self.options.as_ref().map(|query| format!("({})", ended(query)));
         write!(f, "{}{}", behind(" OPTIONS ", options), behind(" LABEL ", self.label.as_deref().map(literal)))
     }
@@ -124,11 +126,14 @@ impl Display for Parameter {
 
 impl Display for Row {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        let charts = commas(&Vec::from_iter(self.charts.iter().enumerate()), |(position, (chart, width))| {
-            let clicks = String::from_iter(self.list_clicks(*position).map(|click| format!(" {click}")));
-            written(&chart.name) + &behind(" WIDTH ", *width) + &clicks
+        let tiles = commas(&self.list_tiles(), |(tile, width)| match *tile {
+            super::Tile::Chart(position) => {
+                let clicks = String::from_iter(self.list_clicks(position).map(|click| format!(" {click}")));
+                written(&self.charts[position].0.name) + &behind(" WIDTH ", *width) + &clicks
+            }
+            super::Tile::Text(markdown) => format!("TEXT {}{}", literal(markdown), behind(" WIDTH ", *width)),
         });
-        write!(f, "ROW ({charts}){}", behind(" HEIGHT ", self.height))
+        write!(f, "ROW ({tiles}){}", behind(" HEIGHT ", self.height))
     }
 }
 

@@ -1,6 +1,5 @@
 //! A report as a PDF. All pages are laid out first, since each shows how many there are.
 
-mod lines;
 mod pages;
 mod table;
 
@@ -8,13 +7,13 @@ use sightline_chart::write::paged::{Frame, Item, PagedDocument};
 use sightline_types::error::Result;
 use sightline_types::function_error::from_function;
 
-use self::lines::{break_lines, clean_text, measure_text};
 use self::pages::{ACCENT, MARGIN, MUTED, Pages, plain_style};
 use super::display::DisplayTable;
 use super::{Writer, check_file_size};
-use crate::markdown::{Paragraph, Role};
 use crate::render::{CHART_GAP, Panel, Rendering};
 use crate::table::Table;
+use sightline_chart::markdown::{Paragraph, Role};
+use sightline_chart::write::lines::{break_lines, clean_text, measure_text};
 
 /// A chart's text of 12 pixels is drawn at 7.7 points.
 const POINTS_PER_PIXEL: f32 = 0.64;

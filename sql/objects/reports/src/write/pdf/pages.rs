@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use sightline_chart::write::paged::{Bookmark, Frame, Item, TextStyle, has_glyph};
 
-use super::lines::{break_lines, clean_text, measure_text};
-use crate::markdown::{Paragraph, Role};
+use sightline_chart::markdown::{Paragraph, Role};
+use sightline_chart::write::lines::{break_lines, clean_text, measure_text};
 
 pub(super) const INK: u32 = 0x1f2328;
 pub(super) const MUTED: u32 = 0x59636e;

@@ -5,11 +5,11 @@ use std::ops::Range;
 use sightline_chart::write::paged::TextStyle;
 use sightline_types::error::{Error, Result, SqlState};
 
-use super::lines::{break_lines, clean_text, measure_longest_word, measure_text};
 use super::pages::{INK, MARGIN, MUTED, Pages, plain_style};
 use crate::job::Job;
 use crate::table::{Kind, RowKind};
 use crate::write::display::DisplayTable;
+use sightline_chart::write::lines::{break_lines, clean_text, measure_longest_word, measure_text};
 
 /// A wide table gets the first of these sizes at which no number or word is broken.
 const FONT_SIZES: [f32; 5] = [9.0, 8.0, 7.0, 6.5, 6.0];

@@ -11,9 +11,9 @@ use unicode_width::UnicodeWidthStr;
 use self::book::{Book, to_error};
 use self::chart::NativeChart;
 use super::{Output, Writer};
-use crate::markdown::{Paragraph, Role};
 use crate::render::{CHART_GAP, Panel, Rendering};
 use crate::table::Table;
+use sightline_chart::markdown::{Paragraph, Role};
 
 /// The default height of a row.
 const ROW_PIXELS: f64 = 20.0;

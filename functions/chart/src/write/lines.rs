@@ -2,32 +2,33 @@
 
 use std::ops::Range;
 
-use sightline_chart::write::paged::measure_char;
 use unicode_linebreak::{BreakOpportunity, linebreaks};
+
+use super::paged::measure_char;
 
 /// Absorbs rounding, so that text fits a width that was measured from it.
 const TOLERANCE: f32 = 0.01;
 
 /// Replaces the control characters that a font cannot draw. Line feeds stay.
-pub(super) fn clean_text(text: &str) -> String {
+pub fn clean_text(text: &str) -> String {
     let is_invisible = |c: &char| matches!(c, '\r' | '\u{200b}'..='\u{200f}' | '\u{fe0f}' | '\u{feff}');
     text.chars().filter(|c| !is_invisible(c)).map(|c| if c.is_control() && c != '\n' { ' ' } else { c }).collect()
 }
 
 /// In em.
-pub(super) fn measure_text(text: &str) -> f32 {
+pub fn measure_text(text: &str) -> f32 {
     text.chars().map(measure_char).sum()
 }
 
 /// The width of the widest part that cannot be broken, in em.
-pub(super) fn measure_longest_word(text: &str) -> f32 {
+pub fn measure_longest_word(text: &str) -> f32 {
     let mut start = 0;
     let words = linebreaks(text).map(|(end, _)| measure_text(text[std::mem::replace(&mut start, end)..end].trim_end()));
     words.fold(0.0, f32::max)
 }
 
 /// The byte ranges of the lines, without trailing spaces. A word that is wider than `room` em is broken anywhere.
-pub(super) fn break_lines(text: &str, room: f32) -> Vec<Range<usize>> {
+pub fn break_lines(text: &str, room: f32) -> Vec<Range<usize>> {
     let room = room + TOLERANCE;
     if !text.contains('\n') && measure_text(text) <= room {
         return std::iter::once(0..text.len()).collect();

@@ -6,7 +6,7 @@ use pulldown_cmark::{Event, Parser, Tag, TagEnd};
 const DEPTH_MAX: usize = 6;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Role {
+pub enum Role {
     #[default]
     Body,
     Heading(u8),
@@ -15,33 +15,33 @@ pub(crate) enum Role {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Paragraph {
-    pub(crate) role: Role,
-    pub(crate) is_quoted: bool,
+pub struct Paragraph {
+    pub role: Role,
+    pub is_quoted: bool,
     /// How many lists enclose it.
-    pub(crate) depth: usize,
+    pub depth: usize,
     /// Set for the first paragraph of a list item.
-    pub(crate) marker: Option<Marker>,
-    pub(crate) spans: Vec<Span>,
+    pub marker: Option<Marker>,
+    pub spans: Vec<Span>,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Marker {
+pub enum Marker {
     Bullet,
     Number(u64),
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Span {
-    pub(crate) text: String,
-    pub(crate) bold: bool,
-    pub(crate) italic: bool,
-    pub(crate) code: bool,
-    pub(crate) link: Option<String>,
+pub struct Span {
+    pub text: String,
+    pub bold: bool,
+    pub italic: bool,
+    pub code: bool,
+    pub link: Option<String>,
 }
 
 impl Marker {
-    pub(crate) fn label(self) -> String {
+    pub fn label(self) -> String {
         match self {
             Marker::Bullet => "•".to_string(),
             Marker::Number(number) => format!("{number}."),
@@ -50,11 +50,11 @@ impl Marker {
 }
 
 impl Paragraph {
-    pub(crate) fn plain(role: Role, text: &str) -> Paragraph {
+    pub fn plain(role: Role, text: &str) -> Paragraph {
         Paragraph { role, spans: vec![Span { text: text.to_string(), ..Span::default() }], ..Paragraph::default() }
     }
 
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         self.spans.iter().map(|span| span.text.as_str()).collect()
     }
 }
@@ -75,7 +75,7 @@ struct Reader {
 }
 
 /// `expand` is applied to every text and address after parsing, so what it inserts is never markup.
-pub(crate) fn parse_markdown(source: &str, expand: &dyn Fn(&str) -> String) -> Vec<Paragraph> {
+pub fn parse_markdown(source: &str, expand: &dyn Fn(&str) -> String) -> Vec<Paragraph> {
     let mut reader = Reader::default();
     for event in Parser::new(source) {
         match event {
