@@ -22,7 +22,7 @@ const CHATS = ["slack", "teams", "wecom", "dingtalk", "feishu"];
 
 /** The required options of each type, and its others. */
 const OPTIONS: Record<string, [Option[], Option[]]> = {
-  email: [["host", "sender"], ["recipients", "port", "tls", "username", "password"]],
+  email: [["host", "sender"], ["recipients", "port", "tls", "username", "password", "reply_to", "delivery_domains"]],
   webhook: [["url"], ["authorization", "sign_secret"]],
   dingtalk: [["url"], ["sign_secret"]],
   feishu: [["url"], ["sign_secret"]],
@@ -34,7 +34,7 @@ const OPTIONS: Record<string, [Option[], Option[]]> = {
   log: [[], []],
 };
 
-const PLACEHOLDERS: Partial<Record<Option, string>> = { host: "smtp.example.com", sender: "shop@example.com", url: "https://", rate_limit: "20/min" };
+const PLACEHOLDERS: Partial<Record<Option, string>> = { host: "smtp.example.com", sender: "shop@example.com", delivery_domains: "example.com", url: "https://", rate_limit: "20/min" };
 const CHOICES: Partial<Record<Option, [string, string][]>> = {
   tls: [["starttls", "STARTTLS"], ["implicit", "TLS"], ["none", ""]],
   locale: [["en", "English"], ["zh-CN", "简体中文"]],

@@ -56,7 +56,8 @@ export const en = {
   channelOptions: {
     host: "Mail server", port: "Port", tls: "Encryption", username: "User name", password: "Password", sender: "Sender",
     recipients: "Recipients", url: "URL", authorization: "Authorization header", sign_secret: "Signing secret",
-    routing_key: "Routing key", locale: "Language of messages", rate_limit: "Rate limit",
+    routing_key: "Routing key", locale: "Language of messages", rate_limit: "Rate limit", reply_to: "Reply to",
+    delivery_domains: "Domains of subscribers",
   },
   recipientsHint: "Separated by commas. Campaigns need none.", secretHint: "Stored encrypted, and never shown again.",
   keepSecret: "Leave empty to keep the stored value.", byDefault: "Default",

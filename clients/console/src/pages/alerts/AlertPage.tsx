@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useQuery } from "../../api/hooks.ts";
 import { type QualifiedName, quoteLiteral } from "../../api/quote.ts";
 import { PrintedDefinition, readName, readPairs, splitList, unquote } from "../../automation/definition.ts";
+import { SubscribeButton } from "../../automation/deliveries/Subscribe.tsx";
 import { type Dialogs, PauseButton, RunButton, useDialogs } from "../../automation/dialogs.tsx";
 import { describeDuration } from "../../automation/duration.tsx";
 import { buildEditHref } from "../../automation/Editor.tsx";
@@ -97,6 +98,7 @@ export function AlertPage({ name }: { name: QualifiedName }): JSX.Element {
       <ObjectPage page="alerts" kind="alert" name={name} badges={alert && <AlertStatus alert={alert} />}
         actions={alert && (
           <>
+            <SubscribeButton kind="alert" name={name} />
             <RunButton kind="alert" name={name} dialogs={dialogs} label={t.evaluateNow} />
             <PauseButton kind="alert" name={name} dialogs={dialogs} isPaused={alert.paused} />
             <Button icon="edit" href={buildEditHref("alerts", name)}>{common.edit}</Button>

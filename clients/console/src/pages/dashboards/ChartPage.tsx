@@ -37,7 +37,7 @@ function Picture({ name }: { name: QualifiedName }): JSX.Element {
   useEffect(() => {
     const host = createHost("chart", name);
     const writeRequest = ({ section, range }: Panel): URLSearchParams => {
-      const size = { w: Math.max(100, section.clientWidth), h: HEIGHT, ...(range ? { x0: range[0], x1: range[1] } : {}) };
+      const size = { w: Math.max(100, section.clientWidth), h: HEIGHT, table_rows: 50, ...(range ? { x0: range[0], x1: range[1] } : {}) };
       return new URLSearchParams([...readAddress(), ...Object.entries({ ...host.options, ...size }).map((pair) => pair.map(String))]);
     };
     const ignore = (): void => {};

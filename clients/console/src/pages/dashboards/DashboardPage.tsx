@@ -7,6 +7,7 @@ import { createConnectionError } from "../../api/error.ts";
 import { useAction, useLoad } from "../../api/hooks.ts";
 import { buildServerPath, download } from "../../api/http.ts";
 import { type QualifiedName, formatName } from "../../api/quote.ts";
+import { SubscribeButton } from "../../automation/deliveries/Subscribe.tsx";
 import { common } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { preferences } from "../../preferences.ts";
@@ -69,6 +70,7 @@ export function DashboardPage({ name }: { name: QualifiedName }): JSX.Element {
   const actions = dashboard && (
     <>
       {dashboard.isOwner && isOverview && <Button icon="filter" onClick={() => setAddingFilter(true)}>{t.addFilter}</Button>}
+      <SubscribeButton kind="dashboard" name={name} filters={String(readAddress())} />
       <Button icon="share" onClick={() => setSharing(true)}>{t.share}</Button>
       {dashboard.isOwner && <Button icon="edit" href={buildHref(["dashboards", formatName(name), "edit"])}>{common.edit}</Button>}
     </>

@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import { useQuery } from "../../api/hooks.ts";
 import { getCaller } from "../../api/login.ts";
 import { type QualifiedName, displayName, parseName, quoteName } from "../../api/quote.ts";
+import { SubscribeButton } from "../../automation/deliveries/Subscribe.tsx";
 import { common } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { type PageProps, buildObjectHref } from "../../registry.ts";
@@ -56,7 +57,12 @@ function ReportPage({ name, route }: { name: QualifiedName; route: Route }): JSX
   return (
     <>
       <ObjectPage page="reports" kind="report" name={name} title={report?.title}
-        actions={maySchedule && <Button icon="schedules" disabled={!isComplete(report, values)} onClick={() => setScheduling(true)}>{t.schedule}</Button>}
+        actions={report && (
+          <>
+            {isComplete(report, values) && <SubscribeButton kind="report" name={name} filters={String(new URLSearchParams(values))} />}
+            {maySchedule && <Button icon="schedules" disabled={!isComplete(report, values)} onClick={() => setScheduling(true)}>{t.schedule}</Button>}
+          </>
+        )}
         overview={() => <Loaded state={state}>{() => report && <Preview report={report} values={values} />}</Loaded>}
         tabs={[{ id: "runs", label: t.runs, render: () => report && <Runs report={report} /> }]} />
       {isScheduling && report && <ScheduleDialog report={report} values={values} onClose={() => setScheduling(false)} />}
