@@ -38,9 +38,10 @@ export const PAGES: Page[] = [
   { id: "admin", isVisible: ({ isAdmin }) => isAdmin },
   { id: "segments", kinds: ["segment", "entity"] },
   { id: "reports", kinds: ["report"] },
+  { id: "account" },
 ];
 
-/** The order of the navigation. */
+/** The order of the navigation. The account is opened from the preferences. */
 export const SECTIONS: [keyof typeof en.sections | null, PageId[]][] = [
   [null, ["home"]],
   ["data", ["sql", "tables", "sources"]],

@@ -1,7 +1,7 @@
 // Logging in and out, and what the logged-in role may do.
 
-import { DEFAULT_TENANT, buildHref, changeHref, navigate } from "../router.ts";
-import { Store } from "../store.ts";
+import { DEFAULT_TENANT, buildHref, changeHref, navigate, route } from "../router.ts";
+import { Store, loadStored, saveStored } from "../store.ts";
 import { credential, getTenant, isLoginNeeded, request } from "./http.ts";
 import { query } from "./sql.ts";
 
@@ -26,6 +26,10 @@ export interface Caller extends Abilities {
   user: string;
   tenant: string;
   roles: string[];
+  /** The user at an identity provider; null for other logins. */
+  subject: string | null;
+  /** A session with claims may not end sessions, or manage links and subscriptions. */
+  hasClaims: boolean;
   /** True while the server lets this machine in without a password. */
   isTrusted: boolean;
 }
@@ -60,6 +64,9 @@ SELECT r.rolsuper AS "isSuperuser",
 FROM pg_roles r WHERE r.rolname = current_user`;
 
 const TOKENS_KEY = "sightline.tokens";
+const RETURN_KEY = "sightline.return";
+/** The server's limit for `return_to`. A longer address waits in the tab's storage. */
+const RETURN_BYTES_MAX = 1024;
 
 export const caller = new Store<Caller | undefined>(undefined);
 
@@ -111,22 +118,46 @@ export async function resumeLogin(): Promise<void> {
   if (!isTrusted && !credential.accessToken && me.session_id) {
     credential.csrfToken = (await (await request("/api/v1/auth/csrf")).json()).csrf_token;
   }
-  navigate(changeHref({ tenant: me.tenant === DEFAULT_TENANT ? null : me.tenant }), { replace: true });
+  if (route.value.query.has("resume")) navigate(sessionStorage.getItem(RETURN_KEY) ?? buildHref([]), { replace: true });
+  navigate(changeHref({ tenant: me.tenant === DEFAULT_TENANT ? null : me.tenant, sso: null }), { replace: true });
   const [abilities] = (await query<Abilities>(ABILITIES)).rows;
-  caller.set({ ...abilities, user: me.user, tenant: me.tenant, roles: me.roles, isTrusted });
+  caller.set({ ...abilities, user: me.user, tenant: me.tenant, roles: me.roles, subject: me.subject, hasClaims: Object.keys(me.claims ?? {}).length > 0, isTrusted });
   isLoginNeeded.set(false);
+}
+
+/** What tells the sessions apart on the Account page. Phones come first, because they also name Linux or Mac. */
+function describeDevice(): string {
+  const system = ["Android", "iPhone", "iPad", "Windows", "Mac", "Linux"].find((name) => navigator.userAgent.includes(name));
+  return system ? `Sightline console, ${system}` : "Sightline console";
 }
 
 export async function logIn(fields: LoginFields): Promise<void> {
   const previous = caller.value;
   const cookie = location.protocol === "https:";
   credential.accessToken = undefined;
-  const body = await (await request("/api/v1/auth/login", { json: { ...fields, cookie, device: "Sightline console" } })).json();
+  const body = await (await request("/api/v1/auth/login", { json: { ...fields, cookie, device: describeDevice() } })).json();
   storeTokens(cookie ? undefined : body);
+  saveStored(`provider.${fields.tenant}`, null);
   navigate(changeHref({ tenant: fields.tenant === DEFAULT_TENANT ? null : fields.tenant }), { replace: true });
   // Another role must not see what the previous one has loaded.
   if (previous && (previous.user !== fields.user || previous.tenant !== fields.tenant)) location.reload();
   else await resumeLogin();
+}
+
+/** The identity provider that the address names, or that this browser has last used. The server lists none before a login. */
+export function findProvider(): string {
+  return route.value.query.get("sso") ?? loadStored(`provider.${getTenant()}`, "");
+}
+
+/** Leaves for the identity provider, which sends the browser back to the current address. */
+export async function logInAtProvider(tenant: string, provider: string): Promise<void> {
+  const start = `/api/v1/auth/oidc/${[tenant, provider].map(encodeURIComponent).join("/")}`;
+  // A refusal would otherwise replace the form with the server's JSON.
+  await request(start, { redirect: "manual" });
+  saveStored(`provider.${tenant}`, provider);
+  const wanted = changeHref({ tenant });
+  sessionStorage.setItem(RETURN_KEY, wanted);
+  location.assign(`${start}?return_to=${encodeURIComponent(wanted.length > RETURN_BYTES_MAX ? buildHref([], { tenant, resume: "1" }) : wanted)}`);
 }
 
 export async function logOut(): Promise<void> {

@@ -2,14 +2,14 @@ export const en = {
   pages: {
     home: "Home", sql: "SQL editor", tables: "Tables", dashboards: "Dashboards", reports: "Reports", segments: "Segments",
     campaigns: "Campaigns", models: "Models", alerts: "Alerts", schedules: "Schedules", admin: "Admin", sources: "Sources",
-    explore: "Explore",
+    explore: "Explore", account: "Account",
   },
   sections: { data: "Data", analyse: "Analyse", engage: "Engage", operate: "Operate" },
   kinds: {
     table: "Table", view: "View", "materialized view": "Materialized view", chart: "Chart", dashboard: "Dashboard",
     report: "Report", segment: "Segment", entity: "Entity", campaign: "Campaign", model: "Model", alert: "Alert",
     probe: "Probe", channel: "Channel", template: "Template", secret: "Secret", schedule: "Schedule", endpoint: "Endpoint",
-    page: "Page", pipeline: "Pipeline", subscription: "Subscription", expectation: "Expectation", metrics: "Metrics",
+    page: "Page", pipeline: "Pipeline", subscription: "Subscription", expectation: "Expectation", metrics: "Metrics", delivery: "Delivery",
   },
 
   restored: "Your unsaved changes were restored.", discard: "Discard them",
@@ -30,6 +30,8 @@ export const en = {
   themes: { system: "Same as system", light: "Light", dark: "Dark" }, timeZone: "Time zone",
   tenant: "Tenant", user: "User", password: "Password", oneTimeCode: "One-time code",
   oneTimeCodeHint: "Only if you use a second factor.", logIn: "Log in", logOut: "Log out", logInTitle: "Log in to Sightline",
+  singleSignOn: "Single sign-on", provider: "Identity provider", providerHint: "Ask your administrator for its name.",
+  continueWith: (provider: string) => `Continue with ${provider}`, usePassword: "Use a password",
   sessionEnded: "Your session has ended. Log in to continue where you left off.",
   notEncrypted: "This connection is not encrypted, so others on the network can read your password.",
   trusted: "This server has no password yet, so everyone on its machine is a superuser.",

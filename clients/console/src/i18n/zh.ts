@@ -4,14 +4,14 @@ export const zh: typeof en = {
   pages: {
     home: "首页", sql: "SQL 编辑器", tables: "数据表", dashboards: "仪表板", reports: "报表", segments: "分群",
     campaigns: "营销活动", models: "模型", alerts: "告警", schedules: "定时任务", admin: "管理", sources: "数据源",
-    explore: "探索",
+    explore: "探索", account: "账户",
   },
   sections: { data: "数据", analyse: "分析", engage: "运营", operate: "运维" },
   kinds: {
     table: "表", view: "视图", "materialized view": "物化视图", chart: "图表", dashboard: "仪表板",
     report: "报表", segment: "分群", entity: "实体", campaign: "营销活动", model: "模型", alert: "告警",
     probe: "探测", channel: "通知渠道", template: "模板", secret: "密钥", schedule: "定时任务", endpoint: "接口",
-    page: "页面", pipeline: "管道", subscription: "订阅", expectation: "质量规则", metrics: "指标集",
+    page: "页面", pipeline: "管道", subscription: "订阅", expectation: "质量规则", metrics: "指标集", delivery: "消息订阅",
   },
 
   restored: "已恢复你未保存的修改。", discard: "放弃修改",
@@ -32,6 +32,8 @@ export const zh: typeof en = {
   themes: { system: "跟随系统", light: "浅色", dark: "深色" }, timeZone: "时区",
   tenant: "租户", user: "用户", password: "密码", oneTimeCode: "动态验证码",
   oneTimeCodeHint: "仅在启用了双重验证时填写。", logIn: "登录", logOut: "退出登录", logInTitle: "登录 Sightline",
+  singleSignOn: "单点登录", provider: "身份提供方", providerHint: "名称可向管理员询问。",
+  continueWith: (provider) => `通过 ${provider} 登录`, usePassword: "使用密码",
   sessionEnded: "会话已结束。重新登录后可继续之前的操作。",
   notEncrypted: "此连接未加密，同一网络中的其他人可能看到你的密码。",
   trusted: "此服务器尚未设置密码，本机上的任何人都是超级用户。",

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useAction } from "../api/hooks.ts";
 import { getTenant } from "../api/http.ts";
-import { caller, logIn } from "../api/login.ts";
+import { caller, findProvider, logIn, logInAtProvider } from "../api/login.ts";
 import { reloadQueries } from "../api/sql.ts";
 import { common } from "../i18n/index.ts";
 import { choose, getLanguage } from "../preferences.ts";
@@ -14,7 +14,7 @@ import { Form } from "../ui/forms.tsx";
 import { Icon } from "../ui/Icon.tsx";
 import { useTitle } from "../ui/layout.tsx";
 
-function LoginForm(): JSX.Element {
+function PasswordForm(): JSX.Element {
   const [user, setUser] = useState(caller.value?.user ?? "");
   const [password, setPassword] = useState("");
   const [tenant, setTenant] = useState(getTenant());
@@ -35,6 +35,33 @@ function LoginForm(): JSX.Element {
       <ErrorBox error={action.error} />
       <Button type="submit" variant="primary" isBusy={action.isBusy}>{common.logIn}</Button>
     </Form>
+  );
+}
+
+function ProviderForm(): JSX.Element {
+  const [provider, setProvider] = useState(findProvider);
+  const [tenant, setTenant] = useState(getTenant());
+  const action = useAction();
+  const name = provider.trim();
+  return (
+    <Form onSubmit={() => void action.run(() => logInAtProvider(tenant, name))}>
+      <TextField label={common.provider} hint={common.providerHint} required value={provider} onChange={setProvider} />
+      <TextField label={common.tenant} required value={tenant} onChange={setTenant} />
+      <ErrorBox error={action.error} />
+      <Button type="submit" variant="primary" disabled={!name} isBusy={action.isBusy}>{name ? common.continueWith(name) : common.logIn}</Button>
+    </Form>
+  );
+}
+
+function LoginForm(): JSX.Element {
+  const [isExternal, setExternal] = useState(findProvider() !== "");
+  // An identity provider's login is a cookie, which needs https.
+  if (location.protocol !== "https:") return <PasswordForm />;
+  return (
+    <div class="stack">
+      {isExternal ? <ProviderForm /> : <PasswordForm />}
+      <Button onClick={() => setExternal(!isExternal)}>{isExternal ? common.usePassword : common.singleSignOn}</Button>
+    </div>
   );
 }
 

@@ -3,6 +3,7 @@ import { useAction, useQuery } from "../api/hooks.ts";
 import { getCaller, logOut } from "../api/login.ts";
 import { common } from "../i18n/index.ts";
 import { type Language, choose, getLanguage, getTimeZone, preferences } from "../preferences.ts";
+import { buildPageHref } from "../registry.ts";
 import { DEFAULT_TENANT, buildHref } from "../router.ts";
 import { Button } from "../ui/Button.tsx";
 import { Dialog } from "../ui/Dialog.tsx";
@@ -31,6 +32,7 @@ export function PreferencesDialog({ onClose }: { onClose: () => void }): JSX.Ele
       {isTrusted && <Notice>{common.trusted}</Notice>}
       <ErrorBox error={action.error} />
       <div class="form-actions">
+        <Button icon="account" href={buildPageHref("account")}>{common.pages.account}</Button>
         {!isTrusted && <Button isBusy={action.isBusy} onClick={() => void action.run(logOut)}>{common.logOut}</Button>}
         <Button variant="primary" onClick={onClose}>{common.done}</Button>
       </div>

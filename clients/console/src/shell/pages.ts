@@ -1,5 +1,6 @@
 // These pages are loaded together, because one file compresses far better than many.
 
+export { default as account } from "../pages/account/index.tsx";
 export { default as admin } from "../pages/admin/index.tsx";
 export { default as alerts } from "../pages/alerts/index.tsx";
 export { default as campaigns } from "../pages/campaigns/index.tsx";
