@@ -77,7 +77,7 @@ class ColumnFilters(ShopTest):
         ]:
             totals = [read_total(self.get(panel=n, **arguments)) for n in range(3)]
             self.assertEqual(totals, [self.add_up(condition)] * 2 + [self.add_up("amount > 100")], arguments)
-        self.assertEqual(read_total(self.get(panel=0, p_amount="-1e1..3.5", p_shop='["2","4"]')), 1 + 3)
+        self.assertEqual(read_total(self.get(panel=0, p_amount="-1e1..3.5", p_shop='["2",4]')), 1 + 3)
         tokyo = self.add_up(f"(at AT TIME ZONE 'Asia/Tokyo')::date = '{earlier}'")
         self.assertEqual(read_total(self.get(panel=0, p_when=earlier, tz="Asia/Tokyo")), tokyo)
 
@@ -109,6 +109,16 @@ class ColumnFilters(ShopTest):
                        AS ROW (states ON CLICK SET p_state = x)""")
         self.assertEqual(len(list_values(self.get(panel=0, p_state="Texas"))), 4)
 
+    def test_a_chart_that_is_partly_filtered_says_so(self):
+        self.db.run("""CREATE CHART mixed AS SELECT sum(amount), (SELECT sum(amount) FROM large) AS b FROM purchases;
+                       CREATE CHART joined AS SELECT sum(amount) FROM purchases JOIN shops ON shops.id = shop;
+                       CREATE OR REPLACE DASHBOARD shop (p_state VALUES OF (purchases.state)) AS ROW (mixed, joined);
+                       SELECT dashboard_url('shop?p_state=Ohio')""")
+        self.assertRegex(self.db.notices[0], r"shown unfiltered: a part of mixed\.")
+        self.assertIn("(not applied to a part of mixed)", self.get(f"{self.path}.txt", p_state="Ohio"))
+        panels = self.describe()["rows"][0]["panels"]
+        self.assertEqual([panel["steps"][0]["partly"] for panel in panels], [["p_state"], []])
+
     def test_many_values_are_searched(self):
         self.assertEqual(self.list_options(), [ODD, "Ohio", "Texas", "浙江"])
         self.db.run("INSERT INTO purchases (state) SELECT 'city ' || n FROM generate_series(1, 3000) n")
@@ -132,7 +142,8 @@ class ColumnFilters(ShopTest):
     def test_a_filter_reveals_nothing_that_its_author_may_not_read(self):
         self.db.run("""CREATE ROLE ann; GRANT CREATE ON SCHEMA public TO ann; GRANT SELECT ON CHART total TO ann;
                        CREATE CHART published WITH (policies = 'owner') AS SELECT sum(amount) FROM purchases;
-                       GRANT SELECT ON CHART published TO ann; GRANT SELECT (state) ON purchases TO ann; SET ROLE ann""")
+                       GRANT SELECT ON CHART published TO ann; GRANT SELECT (state) ON purchases TO ann;
+                       SET ROLE ann""")
         create = "CREATE DASHBOARD own (p_value VALUES OF (purchases.{})) AS ROW ({})"
         self.assertRegex(self.db.error(create.format("shop", "total")), "^42501")
         self.assertRegex(self.db.error(create.format("state", "published")), "^42501 .*publishes")

@@ -103,7 +103,7 @@ class Deliveries(ServerTest):
                        CREATE DELIVERY idle OF ALERT hot VIA mail TO 'idle@a.test'; PAUSE DELIVERY idle""")
         self.db.run("EXECUTE ALERT hot")
         mails = self.receive(2)
-        self.assertEqual({to: mail["To"] for to, mail in mails.items()}, {to: to for to in ("ann@a.test", "bob@a.test")})
+        self.assertEqual([mails[to]["To"] for to in sorted(mails)], ["ann@a.test", "bob@a.test"])
         links = re.findall('href="([^"]*)"', mails["ann@a.test"].get_body("html").get_content().replace("&#x2f;", "/"))
         page = f"{PUBLIC_URL}/console/alerts/public.hot?tenant={self.tenant}"
         self.assertEqual(links, ["https://wiki.test", page, mails["ann@a.test"]["List-Unsubscribe"].strip("<>")])
@@ -115,7 +115,8 @@ class Deliveries(ServerTest):
     def test_a_chat_gets_a_link_and_no_rows(self):
         chat = HttpMock(lambda request: (200, '{"errcode":0}'))
         self.addCleanup(chat.close)
-        self.db.run(f"""CREATE SECRET robot AS '{chat.url("robot")}'; CREATE CHANNEL chat TYPE wecom WITH (url = SECRET robot);
+        self.db.run(f"""CREATE SECRET robot AS '{chat.url("robot")}';
+                        CREATE CHANNEL chat TYPE wecom WITH (url = SECRET robot);
                         CREATE DELIVERY d OF DASHBOARD ops VIA chat MANUAL; EXECUTE DELIVERY d""")
         wait_for(lambda: chat.requests["robot"])
         expected = f"Operations\n\nOpen: {PUBLIC_URL}/console/dashboards/public.ops?tenant={self.tenant}"

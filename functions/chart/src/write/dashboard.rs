@@ -63,15 +63,18 @@ pub struct Filter {
     pub value: String,
     /// The names of the charts that ignore it.
     pub skipped: Vec<String>,
+    /// The names of those that apply it to only some of their rows.
+    pub partial: Vec<String>,
 }
 
 /// Sets the line below the title of a file: when the data was read, and by which filters.
 pub fn set_subtitle(spec: &mut Spec, filters: &[Filter], now_us: i64, zone_name: &str) {
     let locale = find_locale(spec);
-    let describe = |Filter { label, value, skipped }: &Filter| {
-        let names = skipped.join(locale.pick(", ", "、"));
+    let describe = |Filter { label, value, skipped, partial }: &Filter| {
+        let parts = partial.iter().map(|name| locale.pick(format!("a part of {name}"), format!("{name} 的一部分")));
+        let names = Vec::from_iter(skipped.iter().cloned().chain(parts)).join(locale.pick(", ", "、"));
         let exception = locale.pick(format!(" (not applied to {names})"), format!("（未应用于 {names}）"));
-        format!("{label}{}{value}{}", locale.pick(": ", "："), if skipped.is_empty() { "" } else { &exception })
+        format!("{label}{}{value}{}", locale.pick(": ", "："), if names.is_empty() { "" } else { &exception })
     };
     let time = Calendar { zone: Some(spec.zone), locale }.local(now_us as f64).format("%F %R");
     let generated = format!("{} {time} ({zone_name})", locale.pick("Generated", "生成于"));

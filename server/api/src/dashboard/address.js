@@ -19,7 +19,7 @@
  * @property {[string, string][]} arguments Each is a parameter and the source of its value.
  * @property {{name: string, parameters: string[]}} [dashboard]
  *
- * @typedef {{chart: string, parameters: string[], reads: string[], click: Click | null}} Step `reads` has the parameters that its query uses.
+ * @typedef {{chart: string, parameters: string[], reads: string[], partly?: string[], click: Click | null}} Step `reads` has the parameters that its query uses, and `partly` those of them that miss some of its rows.
  *
  * @typedef {object} Description What the server reports about a dashboard.
  * @property {string} name

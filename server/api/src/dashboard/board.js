@@ -225,8 +225,8 @@ export class Board {
     // The panel that sets a filter highlights the chosen mark, unless the viewer cannot click.
     const isSource = (/** @type {string} */ name) => step.click?.action === "SET" && step.click.arguments.some(([own]) => own === name);
     const skipped = this.description.controls
-      .filter((control) => describeValue(control, readValue(this.address, control)) && !step.reads.includes(control.name) && !isSource(control.name))
-      .map(({ label }) => label);
+      .filter((control) => describeValue(control, readValue(this.address, control)) && !isSource(control.name))
+      .flatMap(({ name, label }) => (step.partly?.includes(name) ? word(`${label} (in part)`, `${label}（部分数据）`) : step.reads.includes(name) ? [] : label));
     const selection = values.every((value) => !!value) ? values : null;
     return { chart: step.chart, click: step.click, selection, trail: crumbs.length ? [root, ...crumbs] : [], skipped };
   }

@@ -27,7 +27,7 @@ const PERIOD_UNITS = {
 export function readList(text) {
   try {
     const list = JSON.parse(text);
-    if (Array.isArray(list) && list.every((value) => value === null || typeof value === "string")) return list;
+    if (Array.isArray(list) && list.every((value) => value === null || typeof value !== "object")) return list.map((value) => (value === null ? null : String(value)));
   } catch {
     // Any other text is a single value.
   }

@@ -18,6 +18,7 @@ use sightline_lifecycle::kind::require_clause;
 use sightline_storage::catalog::{ObjectDef, TenantCatalog};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
+use sightline_types::privileges::privilege;
 
 use crate::outbox::Addressee;
 
@@ -57,8 +58,11 @@ impl Subscriber {
         let owner = QueryContext { identity, ..ctx.with_snapshot(ctx.snapshot.clone(), None) };
         let allowed = match target.kind {
             // An alert is evaluated once for all, so its instances cannot be narrowed for a subscriber.
-            ObjectKind::Alert => derived::check_session(&owner, target.id.0)
-                .and_then(|()| authorize(&owner.identity, Action::SeeObject(target))),
+            ObjectKind::Alert => {
+                let denied = |_| privilege(&format!("permission denied for alert {}", target.name));
+                let allowed = authorize(&owner.identity, Action::SeeObject(target)).map_err(denied)?;
+                derived::check_session(&owner, target.id.0).map(|()| allowed)
+            }
             _ => authorize(&owner.identity, Action::UseObject(target)),
         }?;
         let (Some(domains), Some(address)) = (self.channel.option(DOMAINS), self.address()) else { return Ok(allowed) };

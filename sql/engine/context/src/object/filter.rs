@@ -19,6 +19,7 @@ pub use self::rewrite::list_named_relations;
 use super::Object;
 use crate::authorize::privileges::unreadable;
 use crate::authorize::{Action, authorize};
+use crate::derived::list_inputs;
 use crate::query::{QueryContext, Relation};
 use crate::resolve::find_known;
 
@@ -57,6 +58,8 @@ pub struct BoundColumn<'a> {
     pub oid: u32,
     relation: Relation,
     id: ColumnId,
+    /// Compared as a double, its 0.3 would be above 0.3.
+    is_real: bool,
 }
 
 impl Object {
@@ -104,6 +107,24 @@ impl Object {
         Ok(names)
     }
 
+    /// The column filters that narrow only a part of a chart, because it also reads their rows through another view or a function.
+    ///
+    /// # Errors
+    /// Those of [`list_column_filters`](Self::list_column_filters).
+    pub fn list_partly_reaching(&self, ctx: &QueryContext, chart: &Object) -> Result<Vec<&str>> {
+        let list_tables = |oids: &[u32]| {
+            Vec::from_iter(list_inputs(&ctx.snapshot.catalog, oids, |_| false).iter().map(|table| table.id))
+        };
+        let is_partial = |filter: &ColumnFilter<'_>| {
+            let is_bound = |oid: &u32| filter.columns.iter().any(|column| column.oid == *oid);
+            let (bound, others): (Vec<u32>, Vec<u32>) = chart.def.reads.iter().copied().partition(is_bound);
+            let narrowed = list_tables(&bound);
+            list_tables(&others).iter().any(|table| narrowed.contains(table))
+        };
+        let filters = self.list_column_filters(ctx)?.into_iter().filter(is_partial);
+        Ok(filters.map(|filter| filter.parameter.name.as_str()).collect())
+    }
+
     /// Checks that this dashboard's owner may narrow a chart by a column. Leaving the filter out instead would show all rows to a
     /// link that is fixed to it.
     ///
@@ -143,13 +164,10 @@ impl Object {
             return Ok(());
         }
         let filters = self.list_column_filters(ctx)?;
-        let (named, mut conditions) = (list_named_relations(ctx, &chart.def, query)?, Vec::new());
-        for (filter, condition) in parse_conditions(&filters, values)? {
-            for column in filter.columns.iter().filter(|column| named.contains(&column.oid)) {
-                self.authorize_filter(ctx, chart, column)?;
-                conditions.push((column, condition.clone()));
-            }
-        }
+        let (named, conditions) = (list_named_relations(ctx, &chart.def, query)?, parse_conditions(&filters, values)?);
+        let mut reaching =
+            conditions.iter().flat_map(|(filter, _)| &filter.columns).filter(|column| named.contains(&column.oid));
+        reaching.try_for_each(|column| self.authorize_filter(ctx, chart, column))?;
         rewrite::add_conditions(ctx, &chart.def, query, &conditions)
     }
 }
@@ -198,7 +216,7 @@ impl ColumnFilter<'_> {
             for (filter, condition) in &narrowing {
                 let same = Vec::from_iter(filter.columns.iter().filter(|other| other.oid == own.oid));
                 same.first()?;
-                conditions.extend(same.iter().map(|other| condition.write_sql(&quote_ident(&other.name.column))));
+                conditions.extend(same.iter().map(|other| condition.write_sql("", other)));
             }
             let (relation, conditions) = (written(&own.name.relation), conditions.join(" AND "));
             Some(format!("SELECT {column}::text FROM {relation} WHERE {conditions} GROUP BY {column}"))
@@ -229,14 +247,17 @@ fn resolve_column<'a>(
     };
     let missing = || Error::new(SqlState::UNDEFINED_COLUMN, format!("column {name} does not exist"));
     let (id, ty) = found.ok_or_else(missing)?;
-    Ok((BoundColumn { name, oid, relation, id }, ty))
+    Ok((BoundColumn { name, oid, relation, id, is_real: *find_base(&ty) == SqlType::Real }, ty))
+}
+
+fn find_base(ty: &SqlType) -> &SqlType {
+    if let SqlType::Domain(domain) = ty { find_base(&domain.base) } else { ty }
 }
 
 fn find_scale(kind: BindingKind, ty: &SqlType) -> Option<Scale> {
     use SqlType::{BigInt, Date, Double, Integer, Numeric, Real, SmallInt, Timestamp, TimestampTz};
-    match (kind, ty.plain()) {
+    match (kind, find_base(ty).plain()) {
         (BindingKind::Values, _) => Some(Scale::Values),
-        (BindingKind::Range, SqlType::Domain(domain)) => find_scale(kind, &domain.base),
         (BindingKind::Range, Date | Timestamp | TimestampTz) => Some(Scale::Times),
         (BindingKind::Range, SmallInt | Integer | BigInt | Real | Double | Numeric(_)) => Some(Scale::Numbers),
         (BindingKind::Range, _) => None,

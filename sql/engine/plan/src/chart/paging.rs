@@ -6,6 +6,7 @@ use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlanBuilder, SortExpr
 use sightline_chart::spec::{Field, Kind};
 use sightline_passes::lower::subquery_order;
 use sightline_types::chart_words::Channel;
+use sightline_types::sql_type::SqlType;
 
 use super::{Lowering, is_listed, refused};
 
@@ -42,10 +43,13 @@ impl Lowering<'_> {
         self.number_rows(input, keys)
     }
 
-    /// NULL comes last in both directions. Labels are compared as the text that is shown, since not every type has an order.
+    /// NULL comes last in both directions. Labels other than enums are compared as the text that is shown, since not every type has an order.
     fn build_key(&self, field: &Field, is_ascending: bool) -> Result<SortExpr> {
         let value = self.sources[field.source].0.clone();
-        let needs_text = field.kind == Kind::Category && value.get_type(self.input.schema())? != DataType::Utf8View;
+        let column = value.to_field(self.input.schema())?.1;
+        let has_order =
+            *column.data_type() == DataType::Utf8View || matches!(SqlType::of_field(&column), SqlType::Enum(_));
+        let needs_text = field.kind == Kind::Category && !has_order;
         Ok(if needs_text { cast(value, DataType::Utf8View) } else { value }.sort(is_ascending, false))
     }
 }

@@ -24,6 +24,13 @@ fn list_skipping(ctx: &QueryContext, board: &Object, charts: &[&Object], name: &
     Ok(names)
 }
 
+/// The names of the charts of which a filter narrows only a part.
+fn list_partial(ctx: &QueryContext, board: &Object, charts: &[&Object], name: &str) -> Result<Vec<String>> {
+    let find =
+        |chart: &&Object| Ok(board.list_partly_reaching(ctx, chart)?.contains(&name).then(|| chart.def.name.clone()));
+    charts.iter().map(find).filter_map(Result::transpose).collect()
+}
+
 fn find_label(parameter: &Parameter) -> String {
     parameter.label.as_deref().unwrap_or(parameter.name.strip_prefix("p_").unwrap_or(&parameter.name)).to_string()
 }
@@ -48,13 +55,14 @@ pub(super) fn list_applied(
         let Some(value) = value else { continue };
         let skipped = list_skipping(ctx, board, &charts, &parameter.name)?;
         if skipped.len() < shown.len() {
-            filters.push(Filter { label: find_label(parameter), value, skipped });
+            let partial = list_partial(ctx, board, &charts, &parameter.name)?;
+            filters.push(Filter { label: find_label(parameter), value, skipped, partial });
         }
     }
     for Drill { chart, arguments, .. } in shown {
         for (name, value) in arguments {
             let label = format!("{}, {}", chart.def.name, name.strip_prefix("p_").unwrap_or(name));
-            filters.push(Filter { label, value: value.clone(), skipped: Vec::new() });
+            filters.push(Filter { label, value: value.clone(), skipped: Vec::new(), partial: Vec::new() });
         }
     }
     Ok(filters)
@@ -82,6 +90,8 @@ pub(super) fn check_fixed(ctx: &QueryContext, object: &Object, request: &Request
                 .detail("A link that is fixed to it would show all rows.")
                 .hint(format!("Declare {name} in a chart and filter by it there, or leave it out of the link.")));
         }
+        let partial = list_partial(ctx, object, &charts, name)?.into_iter().map(|chart| format!("a part of {chart}"));
+        let skipped = Vec::from_iter(skipped.into_iter().chain(partial));
         if !skipped.is_empty() {
             let message = format!("the link is fixed to \"{name}\", which some charts do not read");
             let detail = format!("These are shown unfiltered: {}.", skipped.join(", "));

@@ -140,7 +140,8 @@ impl<'a> PanelCharts<'a> {
             let click = self.clicks.get(depth).map(|click| describe_click(ctx, click, fixed)).transpose()?;
             let (mut parameters, reads) = (list_parameter_names(chart), board.list_reaching(ctx, chart)?);
             parameters.extend(reads.iter().filter(|name| !has_parameter(chart, name)));
-            Ok(json!({"chart": chart.def.name, "parameters": parameters, "reads": reads, "click": click}))
+            let (name, partly) = (&chart.def.name, board.list_partly_reaching(ctx, chart)?);
+            Ok(json!({"chart": name, "parameters": parameters, "reads": reads, "partly": partly, "click": click}))
         };
         self.charts.iter().enumerate().map(describe_step).collect()
     }

@@ -45,7 +45,9 @@ fn build_rows(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordB
         let (subscriber, Object { def, clauses }) = (Subscriber::load(&ctx.snapshot.catalog, delivery)?, delivery);
         let (target, last) = (&subscriber.target.def, last_run(job));
         let options = clauses.options.iter().map(|(key, _)| (key.clone(), delivery.option(key).into()));
-        let refusal = subscriber.authorize_sending(ctx).err().map(|e| e.message().to_string());
+        let refusal = subscriber.authorize_sending(ctx).err();
+        let refusal = refusal
+            .map(|e| e.get_detail().map_or(e.message().to_string(), |detail| format!("{}. {detail}", e.message())));
         let failure = last.filter(|run| run.status.is_failure()).and_then(|run| show_message(ctx, def, run));
         Ok(vec![
             target.kind.noun().into(),

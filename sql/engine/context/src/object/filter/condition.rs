@@ -1,13 +1,17 @@
 //! The value of a column filter, which is one text in an address, as a condition in SQL.
 
+use serde_json::Value;
 use sightline_syntax::parser::object::literal;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::keywords::quote_ident;
 
-use super::{ColumnFilter, Scale};
+use super::{BoundColumn, ColumnFilter, Scale};
 
 const VALUES_MAX: usize = 1000;
 /// Of `last N days` and its kin.
 const PERIODS_MAX: u32 = 10_000;
+
+type Bound = (&'static str, String);
 
 /// What a filter's value asks of a column.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,7 +19,7 @@ pub enum Condition {
     /// `None` stands for NULL.
     OneOf(Vec<Option<String>>),
     /// Each is an operator and its right side, as SQL.
-    Bounds(Vec<String>),
+    Bounds(Vec<Bound>),
 }
 
 impl Condition {
@@ -28,7 +32,7 @@ impl Condition {
         let (bounds, hint) = match filter.scale {
             _ if value.is_empty() => return Ok(None),
             Scale::Values => {
-                let values = serde_json::from_str(value).unwrap_or_else(|_| vec![Some(value.to_string())]);
+                let values = parse_list(value).unwrap_or_else(|| vec![Some(value.to_string())]);
                 if values.len() > VALUES_MAX {
                     let message = format!("filter \"{name}\" can have at most {VALUES_MAX} values");
                     return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
@@ -46,10 +50,15 @@ impl Condition {
         Ok((!bounds.is_empty()).then_some(Condition::Bounds(bounds)))
     }
 
-    /// The condition on a column, which is given as SQL.
-    pub fn write_sql(&self, column: &str) -> String {
+    /// The condition on a column. `prefix` is empty, or the name of its relation and a dot.
+    pub(super) fn write_sql(&self, prefix: &str, bound: &BoundColumn<'_>) -> String {
+        let column = format!("{prefix}{}", quote_ident(&bound.name.column));
+        let write_bound = |(operator, value): &Bound| match bound.is_real {
+            true => format!("{column} {operator} CAST({value} AS real)"),
+            false => format!("{column} {operator} {value}"),
+        };
         let (terms, operator) = match self {
-            Condition::Bounds(bounds) => (bounds.iter().map(|bound| format!("{column} {bound}")).collect(), " AND "),
+            Condition::Bounds(bounds) => (bounds.iter().map(write_bound).collect(), " AND "),
             Condition::OneOf(values) => {
                 let known = Vec::from_iter(values.iter().flatten().map(|value| literal(value))).join(", ");
                 let listed = (!known.is_empty()).then(|| format!("{column} IN ({known})"));
@@ -71,33 +80,44 @@ impl Condition {
     }
 }
 
+/// None unless it is a JSON array of strings, numbers, booleans and nulls.
+fn parse_list(value: &str) -> Option<Vec<Option<String>>> {
+    let read = |item| match item {
+        Value::Null => Some(None),
+        Value::String(text) => Some(Some(text)),
+        Value::Number(_) | Value::Bool(_) => Some(Some(item.to_string())),
+        Value::Array(_) | Value::Object(_) => None,
+    };
+    serde_json::from_str::<Vec<Value>>(value).ok()?.into_iter().map(read).collect()
+}
+
 /// `write` is given one end of the range, and whether it is the upper one.
-fn parse_ends(value: &str, write: fn(&str, bool) -> Option<String>) -> Option<Vec<String>> {
+fn parse_ends(value: &str, write: fn(&str, bool) -> Option<Bound>) -> Option<Vec<Bound>> {
     let (from, to) = value.split_once("..").unwrap_or((value, value));
     let ends = [(from.trim(), false), (to.trim(), true)];
     ends.into_iter().filter(|(end, _)| !end.is_empty()).map(|(end, is_upper)| write(end, is_upper)).collect()
 }
 
-fn write_number(text: &str, is_upper: bool) -> Option<String> {
+fn write_number(text: &str, is_upper: bool) -> Option<Bound> {
     // A finite float has only digits, signs, a point and an exponent, so it is a constant of SQL too.
     text.parse::<f64>().ok().filter(|number| number.is_finite())?;
-    Some(format!("{} {text}", if is_upper { "<=" } else { ">=" }))
+    Some((if is_upper { "<=" } else { ">=" }, text.to_string()))
 }
 
-fn write_time(text: &str, is_upper: bool) -> Option<String> {
+fn write_time(text: &str, is_upper: bool) -> Option<Bound> {
     const DATE: &[u8] = b"0000-00-00";
     let fits = |(byte, shape): (&u8, &u8)| if *shape == b'0' { byte.is_ascii_digit() } else { byte == shape };
     text.as_bytes().get(..DATE.len()).filter(|start| start.iter().zip(DATE).all(fits))?;
     Some(match (text.len() == DATE.len(), is_upper) {
-        (true, false) => format!(">= DATE '{text}'"),
-        (true, true) => format!("< DATE '{text}' + 1"),
-        (false, false) => format!(">= {}", literal(text)),
-        (false, true) => format!("<= {}", literal(text)),
+        (true, false) => (">=", format!("DATE '{text}'")),
+        (true, true) => ("<", format!("DATE '{text}' + 1")),
+        (false, false) => (">=", literal(text)),
+        (false, true) => ("<=", literal(text)),
     })
 }
 
 /// Whole days, weeks, months, quarters or years, of which the last is the current one.
-fn parse_period(value: &str) -> Option<Vec<String>> {
+fn parse_period(value: &str) -> Option<Vec<Bound>> {
     let (unit, first, end) = match Vec::from_iter(value.split_whitespace())[..] {
         ["today"] => ("day", 0, 1),
         ["yesterday"] => ("day", -1, 0),
@@ -116,5 +136,5 @@ fn parse_period(value: &str) -> Option<Vec<String>> {
     let write_start = |periods: i64| {
         format!("(date_trunc('{unit}', current_date::timestamp) + interval '{} {step}')::date", periods * length)
     };
-    Some(vec![format!(">= {}", write_start(first)), format!("< {}", write_start(end))])
+    Some(vec![(">=", write_start(first)), ("<", write_start(end))])
 }

@@ -9,10 +9,12 @@ use sightline_syntax::words::{fold, name_parts};
 use sightline_syntax::{chart_call, parser, walk};
 use sightline_types::error::{Error, Result};
 use sightline_types::keywords::quote_ident;
-use sqlparser::ast::{BinaryOperator, Expr, Query, Select, SetExpr, Spanned, TableFactor, TableWithJoins, VisitorMut};
+use sqlparser::ast::{
+    BinaryOperator, Expr, JoinOperator, Query, Select, SetExpr, Spanned, TableFactor, TableWithJoins, VisitorMut,
+};
 use sqlparser::tokenizer::Span;
 
-use super::{BoundColumn, Condition};
+use super::{ColumnFilter, Condition};
 use crate::dependencies::named_relations;
 use crate::object::chart::as_view;
 use crate::query::{QueryContext, Relation};
@@ -50,7 +52,7 @@ pub(super) fn add_conditions(
     ctx: &QueryContext,
     chart: &ObjectDef,
     query: &mut Query,
-    conditions: &[(&BoundColumn<'_>, Condition)],
+    conditions: &[(&ColumnFilter<'_>, Condition)],
 ) -> Result<()> {
     let mut rewriter = Rewriter { relations: locate_relations(ctx, chart, query)?, conditions, done: HashSet::new() };
     walk::tree_mut(query, &mut rewriter).break_value().map_or(Ok(()), Err)
@@ -58,36 +60,43 @@ pub(super) fn add_conditions(
 
 struct Rewriter<'a> {
     relations: HashMap<Span, u32>,
-    conditions: &'a [(&'a BoundColumn<'a>, Condition)],
+    conditions: &'a [(&'a ColumnFilter<'a>, Condition)],
     /// The relations whose conditions are in the WHERE of their SELECT.
     done: HashSet<*const TableFactor>,
 }
 
+/// The relations of one SELECT whose columns its WHERE can name.
+#[derive(Default)]
+struct Scope {
+    /// Each OID, with the prefix of its columns.
+    relations: Vec<(u32, String)>,
+    has_outer_join: bool,
+}
+
 impl Rewriter<'_> {
-    /// The conditions on a relation, which goes by its alias if it has one.
-    fn write_condition(&self, factor: &TableFactor) -> Result<Option<Expr>> {
-        let TableFactor::Table { name, alias, args: None, .. } = factor else { return Ok(None) };
-        let Some(oid) = self.relations.get(&name.span()) else { return Ok(None) };
+    /// A relation goes by its alias if it has one.
+    fn add_relation(&self, factor: &TableFactor, scope: &mut Scope) -> Result<()> {
+        let TableFactor::Table { name, alias, args: None, .. } = factor else { return Ok(()) };
+        let Some(oid) = self.relations.get(&name.span()) else { return Ok(()) };
         let parts = alias.as_ref().map_or_else(|| name_parts(name), |alias| Ok(vec![fold(&alias.name)]))?;
         // Without the tenant's name, if it has one.
-        let qualifier = written(&parts[parts.len().saturating_sub(2)..]);
-        let own = self.conditions.iter().filter(|(column, _)| column.oid == *oid);
-        let write = |(column, condition): &(&BoundColumn<'_>, Condition)| {
-            condition.write_sql(&format!("{qualifier}.{}", quote_ident(&column.name.column)))
-        };
-        let sql = Vec::from_iter(own.map(write)).join(" AND ");
-        (!sql.is_empty()).then(|| parser::parse_expr(&sql)).transpose()
+        scope.relations.push((*oid, written(&parts[parts.len().saturating_sub(2)..]) + "."));
+        Ok(())
     }
 
-    /// Adds the conditions on the relations whose columns a WHERE can name.
-    fn collect_conditions(&mut self, from: &TableWithJoins, conditions: &mut Vec<Expr>) -> Result<()> {
+    fn collect_relations(&mut self, from: &TableWithJoins, scope: &mut Scope) -> Result<()> {
+        use JoinOperator::{FullOuter, Left, LeftOuter, Right, RightOuter};
+        let is_outer = |operator: &JoinOperator| {
+            matches!(operator, Left(_) | LeftOuter(_) | Right(_) | RightOuter(_) | FullOuter(_))
+        };
+        scope.has_outer_join |= from.joins.iter().any(|join| is_outer(&join.join_operator));
         for factor in std::iter::once(&from.relation).chain(from.joins.iter().map(|join| &join.relation)) {
             match factor {
                 TableFactor::NestedJoin { table_with_joins, alias: None } => {
-                    self.collect_conditions(table_with_joins, conditions)?;
+                    self.collect_relations(table_with_joins, scope)?
                 }
                 TableFactor::Table { alias, .. } if alias.as_ref().is_none_or(|alias| alias.columns.is_empty()) => {
-                    conditions.extend(self.write_condition(factor)?);
+                    self.add_relation(factor, scope)?;
                     self.done.insert(factor);
                 }
                 _ => {}
@@ -96,15 +105,41 @@ impl Rewriter<'_> {
         Ok(())
     }
 
-    fn narrow_select(&mut self, select: &mut Select) -> Result<()> {
-        let mut conditions = Vec::new();
-        select.from.iter().try_for_each(|from| self.collect_conditions(from, &mut conditions))?;
-        if !conditions.is_empty() {
-            let own = select.selection.take().map(|own| Expr::Nested(Box::new(own)));
-            let join =
-                |left, right| Expr::BinaryOp { left: Box::new(left), op: BinaryOperator::And, right: Box::new(right) };
-            select.selection = own.into_iter().chain(conditions).reduce(join);
+    /// If a filter has several columns in an outer join, a side without a match must not remove the row: one column has to
+    /// pass, and the others may be NULL instead.
+    fn write_condition(&self, scope: &Scope) -> Result<Option<Expr>> {
+        let mut terms = Vec::new();
+        for (filter, condition) in self.conditions {
+            let mut tests = Vec::new();
+            for (oid, prefix) in &scope.relations {
+                for column in filter.columns.iter().filter(|column| column.oid == *oid) {
+                    tests.push((
+                        condition.write_sql(prefix, column),
+                        format!("{prefix}{}", quote_ident(&column.name.column)),
+                    ));
+                }
+            }
+            if scope.has_outer_join && tests.len() > 1 {
+                terms.extend(tests.iter().map(|(test, column)| format!("({test} OR {column} IS NULL)")));
+                terms.push(format!("({})", Vec::from_iter(tests.into_iter().map(|(test, _)| test)).join(" OR ")));
+            } else {
+                terms.extend(tests.into_iter().map(|(test, _)| test));
+            }
         }
+        (!terms.is_empty()).then(|| parser::parse_expr(&terms.join(" AND "))).transpose()
+    }
+
+    fn narrow_select(&mut self, select: &mut Select) -> Result<()> {
+        let mut scope = Scope::default();
+        select.from.iter().try_for_each(|from| self.collect_relations(from, &mut scope))?;
+        let Some(condition) = self.write_condition(&scope)? else { return Ok(()) };
+        select.selection = Some(match select.selection.take() {
+            Some(own) => {
+                let (left, right) = (Box::new(Expr::Nested(Box::new(own))), Box::new(condition));
+                Expr::BinaryOp { left, op: BinaryOperator::And, right }
+            }
+            None => condition,
+        });
         Ok(())
     }
 
@@ -115,7 +150,9 @@ impl Rewriter<'_> {
         let TableFactor::Table { name, alias, .. } = &mut inner else { return Ok(()) };
         let own_name = name_parts(name)?.pop().unwrap_or_default();
         let alias = alias.take().or_else(|| Some(chart_call::alias(&own_name)));
-        let Some(condition) = self.write_condition(&inner)? else { return Ok(()) };
+        let mut scope = Scope::default();
+        self.add_relation(&inner, &mut scope)?;
+        let Some(condition) = self.write_condition(&scope)? else { return Ok(()) };
         let mut subquery = Box::new(parser::query("SELECT * FROM placeholder")?);
         let SetExpr::Select(select) = subquery.body.as_mut() else { return Err(Error::internal("a SELECT is none")) };
         (select.from[0].relation, select.selection) = (inner, Some(condition));
