@@ -43,7 +43,7 @@ class DataTest(ConsoleTest):
             run(page, "SELECT 1;\nSELECT '😀中', amont FROM (SELECT 1 AS amount) t; CREATE TABLE never ()")
             expect(page.get_by_role("alert")).to_contain_text(f"{missing} 42703")
             expect(page.get_by_role("alert")).to_contain_text("Perhaps you meant")
-            expect(page.locator(".cm-lintRange-error")).to_have_text("amont")
+            expect(page.locator(".sql-error")).to_have_text("amont")
             self.assertEqual(self.db.run("SELECT to_regclass('never')"), "")
 
             run(page, "SELECT pg_sleep(600)")

@@ -1,10 +1,9 @@
 import { acceptCompletion, autocompletion, closeBrackets, closeBracketsKeymap, closeCompletion } from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { bracketMatching } from "@codemirror/language";
-import { type Diagnostic, setDiagnostics } from "@codemirror/lint";
 import { search, searchKeymap } from "@codemirror/search";
-import { Compartment, EditorState, type Extension } from "@codemirror/state";
-import { EditorView, keymap, lineNumbers, placeholder } from "@codemirror/view";
+import { Compartment, EditorState, type Extension, type Range, StateEffect, StateField } from "@codemirror/state";
+import { Decoration, type DecorationSet, EditorView, keymap, lineNumbers, placeholder } from "@codemirror/view";
 import type { JSX, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { tokenize } from "../../api/tokens.ts";
@@ -21,6 +20,14 @@ import { widenSelection } from "./syntax.ts";
 export const editorStates = new Map<string, EditorState>();
 
 const configuration = new Compartment();
+
+const markError = StateEffect.define<DecorationSet>();
+/** The underline of an error, which moves with the text. */
+const errorMark = StateField.define<DecorationSet>({
+  create: () => Decoration.none,
+  update: (marks, { effects, changes }) => effects.find((effect) => effect.is(markError))?.value ?? marks.map(changes),
+  provide: (field) => EditorView.decorations.from(field),
+});
 
 /** Runs everything, or else the selection or the statement at the cursor. */
 export function runText(view: EditorView, id: string, runsAll: boolean): boolean {
@@ -50,21 +57,22 @@ function createState({ id, sql }: Draft): EditorState {
     ]),
     [lineNumbers(), history(), bracketMatching(), closeBrackets(), autocompletion({ icons: false }), search({ top: true })],
     EditorView.lineWrapping,
-    EditorView.updateListener.of(({ docChanged, state }) => docChanged && updateDraft(id, state.doc.toString())),
+    errorMark,
+    EditorView.updateListener.of(({ docChanged, state }) => docChanged && updateDraft(id, { sql: state.doc.toString() })),
     configuration.of([]),
   ];
   return EditorState.create({ doc: sql, selection: { anchor: sql.length }, extensions });
 }
 
-function locateError(state: EditorState, outcome?: Outcome): Diagnostic[] {
+function locateError(state: EditorState, outcome?: Outcome): Range<Decoration>[] {
   if (!outcome?.error?.position) return [];
   const { statement: { text, start }, error } = outcome;
   if (state.sliceDoc(start, start + text.length) !== text) return [];
   // The server counts code points. An error at the end of the input is shown at the last token.
   const offset = Math.min([...text].slice(0, error.position! - 1).join("").length, text.length - 1);
   const token = tokenize(text).findLast((each) => each.start <= offset)!;
-  const message = [error.message, error.hint].filter(Boolean).join("\n");
-  return [{ from: start + token.start, to: start + token.start + token.text.length, severity: "error", message }];
+  const title = [error.message, error.hint].filter(Boolean).join("\n");
+  return [Decoration.mark({ class: "sql-error", attributes: { title } }).range(start + token.start, start + token.start + token.text.length)];
 }
 
 export interface CodeEditorProps {
@@ -99,8 +107,8 @@ export function CodeEditor({ draft, catalog, outcome, view }: CodeEditorProps): 
   }, [catalog, getLanguage(), getTheme()]);
   useEffect(() => {
     const editor = view.current!;
-    const diagnostics = locateError(editor.state, outcome);
-    editor.dispatch(setDiagnostics(editor.state, diagnostics), { effects: diagnostics.map(({ from }) => EditorView.scrollIntoView(from)) });
+    const marks = locateError(editor.state, outcome);
+    editor.dispatch({ effects: [markError.of(Decoration.set(marks)), ...marks.map(({ from }) => EditorView.scrollIntoView(from))] });
   }, [outcome]);
   return <div class="sql-editor" ref={parent} />;
 }

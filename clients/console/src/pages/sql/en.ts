@@ -1,5 +1,5 @@
 export const en = {
-  queries: "Open queries", untitled: (number: number) => `Query ${number}`, newTab: "New query",
+  queries: "Open queries", untitled: (number: number) => `Query ${number}`, newTab: "New query", rename: "Rename this query",
   closeTab: (title: string) => `Close ${title}`, closeTitle: "Close this query?",
   closeText: "Its transaction is still open or its statement still runs. Closing rolls it back.",
   editor: "SQL text", placeholder: "SELECT …", runAll: "Run all", stop: "Cancel query", running: "Running…",
@@ -12,7 +12,7 @@ export const en = {
   moreTables: (count: number) => `Search to find ${count} more`,
   insertName: (name: string) => `Insert ${name}`, noHistory: "Statements that you run appear here", clearHistory: "Clear history",
   noResult: "Results appear here", result: "Result", statementNumber: (number: number, tag: string) => `${number}. ${tag}`,
-  table: "Table", plan: "Plan", analyze: "Run it and show actual times",
+  table: "Table", plan: "Plan", analyze: "Run it and show actual times", planRows: (count: string) => `Rows: ${count}`,
   rowCount: (count: number) => (count === 1 ? "1 row" : `${count.toLocaleString("en")} rows`),
   firstRows: (count: number) => `First ${count.toLocaleString("en")} rows`,
   noRows: "The query returned no rows",

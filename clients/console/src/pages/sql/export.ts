@@ -9,7 +9,7 @@ import { t } from "./messages.ts";
 import { canRepeat } from "./repeat.ts";
 import type { EditorSession } from "./session.ts";
 
-export const FORMATS = { csv: "CSV", ndjson: "NDJSON", parquet: "Parquet" };
+export const FORMATS = { csv: "CSV", xlsx: "Excel", ndjson: "NDJSON", parquet: "Parquet" };
 
 const SETTINGS = "SELECT current_user, current_schemas(false)::text[], current_setting('TimeZone')";
 

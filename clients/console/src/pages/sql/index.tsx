@@ -11,14 +11,14 @@ import { common } from "../../i18n/index.ts";
 import type { PageProps } from "../../registry.ts";
 import { buildHref, navigate } from "../../router.ts";
 import { useStore } from "../../store.ts";
-import { Badge, Button, Dialog, EmptyState, MODIFIER_KEY, Notice, Spinner, useTitle } from "../../ui/index.ts";
+import { Badge, Button, Dialog, EmptyState, Form, MODIFIER_KEY, Notice, Spinner, TextField, useTitle } from "../../ui/index.ts";
 import { type Catalog, loadCatalog } from "./catalog.ts";
 import { CodeEditor, editorStates, insertText, runText } from "./CodeEditor.tsx";
 import { t } from "./messages.ts";
 import { Results } from "./Results.tsx";
 import { closeSession, getSession, isBusy } from "./session.ts";
 import { SidePanel } from "./SidePanel.tsx";
-import { type Draft, addDraft, drafts, isStorageFull, removeDraft } from "./storage.ts";
+import { type Draft, addDraft, drafts, isStorageFull, removeDraft, updateDraft } from "./storage.ts";
 
 let lastOpenedId: string | undefined;
 
@@ -39,8 +39,25 @@ function Progress({ since }: { since: number }): JSX.Element {
   return <div class="loading" aria-busy="true"><span class="spinner" />{t.running} {now - since >= 1000 && formatDuration(now - since)}</div>;
 }
 
+function nameDraft({ name, number }: Draft): string {
+  return name || t.untitled(number);
+}
+
+function RenameDialog({ draft, onClose }: { draft: Draft; onClose: () => void }): JSX.Element {
+  const [name, setName] = useState(draft.name ?? "");
+  return (
+    <Dialog title={t.rename} onClose={onClose}>
+      <Form onSubmit={() => { updateDraft(draft.id, { name: name.trim() }); onClose(); }}>
+        <TextField label={common.name} placeholder={t.untitled(draft.number)} value={name} onChange={setName} />
+        <div class="form-actions"><Button type="submit" variant="primary">{common.save}</Button></div>
+      </Form>
+    </Dialog>
+  );
+}
+
 function DraftTabs({ current }: { current: Draft }): JSX.Element {
   const [closing, setClosing] = useState<Draft>();
+  const [isRenaming, setRenaming] = useState(false);
   const close = ({ id }: Draft): void => {
     setClosing(undefined);
     closeSession(id);
@@ -51,12 +68,14 @@ function DraftTabs({ current }: { current: Draft }): JSX.Element {
     <nav class="sql-tabs" aria-label={t.queries}>
       {useStore(drafts).map((draft) => (
         <div key={draft.id} class={draft.id === current.id ? "current" : undefined}>
-          <a href={buildHref(["sql", draft.id])} title={draft.sql.slice(0, 200)} aria-current={draft.id === current.id ? "page" : undefined}>{t.untitled(draft.number)}</a>
-          <Button variant="quiet" isSmall icon="close" label={t.closeTab(t.untitled(draft.number))}
+          <a href={buildHref(["sql", draft.id])} title={draft.sql.slice(0, 200)} aria-current={draft.id === current.id ? "page" : undefined}>{nameDraft(draft)}</a>
+          {draft.id === current.id && <Button variant="quiet" isSmall icon="edit" label={t.rename} onClick={() => setRenaming(true)} />}
+          <Button variant="quiet" isSmall icon="close" label={t.closeTab(nameDraft(draft))}
             onClick={() => (isBusy(getSession(draft.id).state.value) ? setClosing(draft) : close(draft))} />
         </div>
       ))}
       <Button variant="quiet" isSmall icon="plus" label={t.newTab} onClick={() => openDraft(addDraft(""))} />
+      {isRenaming && <RenameDialog draft={current} onClose={() => setRenaming(false)} />}
       {closing && (
         <Dialog title={t.closeTitle} onClose={() => setClosing(undefined)}>
           <p>{t.closeText}</p>

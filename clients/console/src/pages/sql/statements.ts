@@ -9,7 +9,7 @@ export interface Statement {
   start: number;
 }
 
-function listSignificant(sql: string): Token[] {
+export function listSignificant(sql: string): Token[] {
   return tokenize(sql).filter(({ kind }) => kind !== "space" && kind !== "comment");
 }
 

@@ -7,6 +7,8 @@ import { removeSecrets } from "./statements.ts";
 export interface Draft {
   id: string;
   number: number;
+  /** The one that the user gave it. */
+  name?: string;
   sql: string;
   /** The browser tab that stored it. */
   writer?: string;
@@ -73,8 +75,8 @@ export function addDraft(sql: string): Draft {
   return draft;
 }
 
-export function updateDraft(id: string, sql: string): void {
-  changeDrafts(id, drafts.value.map((draft) => (draft.id === id ? { ...draft, sql } : draft)));
+export function updateDraft(id: string, changes: Partial<Draft>): void {
+  changeDrafts(id, drafts.value.map((draft) => (draft.id === id ? { ...draft, ...changes } : draft)));
 }
 
 export function removeDraft(id: string): void {

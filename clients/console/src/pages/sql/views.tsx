@@ -5,7 +5,7 @@ import { useRef, useState } from "preact/hooks";
 import { useLoad } from "../../api/hooks.ts";
 import { quoteLiteral } from "../../api/quote.ts";
 import { formatCell } from "../../i18n/format.ts";
-import { CheckboxField, Loaded, Notice, getChartOptions } from "../../ui/index.ts";
+import { Badge, CheckboxField, Loaded, Notice, getChartOptions } from "../../ui/index.ts";
 import { t } from "./messages.ts";
 import { canRepeat, writeValues } from "./repeat.ts";
 import type { EditorSession, Outcome } from "./session.ts";
@@ -61,6 +61,19 @@ export function ChartPane({ session, outcome, mark }: { session: EditorSession; 
   );
 }
 
+/** A line of EXPLAIN: its operator, indented by its depth, beside its rows and time, and above its details. */
+function PlanStep({ line }: { line: string }): JSX.Element {
+  const [, indent, name, details] = /^( *)(\w+(?: [a-z]+(?=:))?|)[:,]? *(.*)/is.exec(line)!;
+  const [rows, time] = [/metrics=\[.*?output_rows=([^,\]]+)/, /metrics=\[.*?elapsed_compute=([^,\]]+)/].map((pattern) => pattern.exec(details)?.[1]);
+  return (
+    <div class="sql-plan" role="listitem" style={{ paddingLeft: `min(${indent.length * 6}px, 30%)` }}>
+      <strong>{name}</strong>
+      <span class="row">{rows && <Badge>{t.planRows(rows)}</Badge>}{time && <Badge tone="info">{time}</Badge>}</span>
+      <code>{details}</code>
+    </div>
+  );
+}
+
 export function PlanPane({ session, sql }: { session: EditorSession; sql: string }): JSX.Element {
   const [analyzes, setAnalyzes] = useState(false);
   const explain = `EXPLAIN ${analyzes && isQuery(sql) ? "ANALYZE " : ""}${sql}`;
@@ -68,7 +81,7 @@ export function PlanPane({ session, sql }: { session: EditorSession; sql: string
   return (
     <div class="stack" aria-busy={state.isLoading}>
       {isQuery(sql) && <CheckboxField label={t.analyze} value={analyzes} onChange={setAnalyzes} />}
-      <Loaded state={state}>{({ rows }) => <pre class="sql-plan">{rows.map((row) => row.map(formatCell).join("\n")).join("\n")}</pre>}</Loaded>
+      <Loaded state={state}>{({ rows }) => <div role="list">{rows.flat().flatMap((cell) => formatCell(cell).split("\n")).map((line) => <PlanStep line={line} />)}</div>}</Loaded>
     </div>
   );
 }

@@ -1,7 +1,7 @@
 import type { en } from "./en.ts";
 
 export const zh: typeof en = {
-  queries: "已打开的查询", untitled: (number) => `查询 ${number}`, newTab: "新建查询",
+  queries: "已打开的查询", untitled: (number) => `查询 ${number}`, newTab: "新建查询", rename: "重命名此查询",
   closeTab: (title) => `关闭${title}`, closeTitle: "关闭此查询？",
   closeText: "它的事务尚未结束，或语句仍在运行。关闭后将回滚。",
   editor: "SQL 文本", placeholder: "SELECT …", runAll: "全部运行", stop: "取消查询", running: "运行中…",
@@ -14,7 +14,7 @@ export const zh: typeof en = {
   moreTables: (count) => `还有 ${count} 张表，请搜索查找`,
   insertName: (name) => `插入 ${name}`, noHistory: "运行过的语句会显示在这里", clearHistory: "清空历史",
   noResult: "结果将显示在这里", result: "结果", statementNumber: (number, tag) => `${number}. ${tag}`,
-  table: "表格", plan: "执行计划", analyze: "实际运行并显示耗时",
+  table: "表格", plan: "执行计划", analyze: "实际运行并显示耗时", planRows: (count) => `${count} 行`,
   rowCount: (count) => `${count.toLocaleString("zh")} 行`,
   firstRows: (count) => `前 ${count.toLocaleString("zh")} 行`,
   noRows: "查询没有返回任何行",
