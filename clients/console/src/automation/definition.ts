@@ -65,8 +65,8 @@ export class PrintedDefinition {
 
   /** `timeZone` is the object's own, which applies wherever the text names none. */
   constructor(sql: string, readonly timeZone = getTimeZone()) {
-    const [head, ...tail] = splitOutside(sql, (text, rest) => text.endsWith("\n") && /^(AS|DO) /.test(rest));
-    const queryAt = tail.findIndex((part) => part.startsWith("AS "));
+    const [head, ...tail] = splitOutside(sql, (text, rest) => text.endsWith("\n") && /^(AS\s|DO )/.test(rest));
+    const queryAt = tail.findIndex((part) => /^AS\s/.test(part));
     this.query = queryAt < 0 ? "" : tail.splice(queryAt).join("\n").slice(3);
     this.command = tail.join("\n").slice(3);
     this.lines = splitOutside(head ?? "", (text, rest) => text.endsWith("\n  ") && CLAUSE.test(rest)).slice(1);

@@ -57,17 +57,14 @@ export function Preview({ report, values }: { report: Report; values: Arguments 
           {last.warnings.map((warning) => <p key={warning} lang="en" class="server-text">{warning}</p>)}
         </Notice>
       )}
-      {!isReady ? <Notice>{t.fillIn}</Notice> : (
-        <Loaded state={page}>
-          {(html) => (
-            // Without allow-scripts nothing in the frame runs. Its origin is shared so that its height can be read.
-            <iframe class="reports-preview" title={t.preview} sandbox="allow-same-origin" srcdoc={html} aria-busy={page.isLoading}
-              onLoad={(event) => fitFrame(event.currentTarget)} />
-          )}
-        </Loaded>
-      )}
+      {!isReady ? <Notice>{t.fillIn}</Notice> : <Loaded state={page}>{(html) => <Paper html={html} isBusy={page.isLoading} />}</Loaded>}
     </>
   );
+}
+
+/** Without allow-scripts nothing in the frame runs. Its origin is shared so that its height can be read. */
+export function Paper({ html, isBusy }: { html: string; isBusy?: boolean }): JSX.Element {
+  return <iframe class="reports-preview" title={t.preview} sandbox="allow-same-origin" srcdoc={html} aria-busy={isBusy} onLoad={(event) => fitFrame(event.currentTarget)} />;
 }
 
 /** Gives the frame the height of its content, so that the page has one scroll bar. */

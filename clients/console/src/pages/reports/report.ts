@@ -18,13 +18,15 @@ export interface Report extends QualifiedName {
   formats: string[];
   path: string;
   owner: string;
+  isOwner: boolean;
   comment: string | null;
 }
 
 export type Arguments = Record<string, string>;
 
 export const REPORTS = `
-SELECT report_id::int8 AS id, schema_name AS schema, name, title, parameter_list AS parameters, formats, path, owner, comment
+SELECT report_id::int8 AS id, schema_name AS schema, name, title, parameter_list AS parameters, formats, path, owner, comment,
+       pg_has_role(owner, 'USAGE') AS "isOwner"
 FROM sys.reports`;
 
 export function labelParameter({ name, label }: Parameter): string {
