@@ -39,10 +39,10 @@ export const en = {
   pageNotFound: "This page does not exist", pageNotFoundText: "Check the address, or search for what you need.",
   pageFailed: "This page could not be shown", reloadPage: "Reload the page",
 
-  overview: "Overview", sql: "SQL", history: "History", grants: "Grants",
+  overview: "Overview", sql: "SQL", history: "History", grants: "Grants", duplicate: "Make a copy", favourite: "Favourite",
   objectNotFound: (name: string) => `“${name}” was not found`,
   objectNotFoundText: "It may have been dropped or renamed, or your role may not see it.",
-  version: (number: string) => `Version ${number}`, currentVersion: "Current", noHistory: "No changes are recorded",
+  version: (number: string) => `Version ${number}`, currentVersion: "Current", restore: "Restore", noHistory: "No changes are recorded",
   role: "Role", privilege: "Privilege", grantedBy: "Granted by", grant: "Grant", revoke: "Revoke", everyone: "Everyone (PUBLIC)",
   alsoUsage: (schema: string) => `Also grant USAGE on the schema ${schema}, which the role needs to reach it`,
   needsUsage: (schema: string) => `The role will have no access until the owner of the schema ${schema} grants it USAGE.`,

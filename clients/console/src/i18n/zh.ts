@@ -41,10 +41,10 @@ export const zh: typeof en = {
   pageNotFound: "页面不存在", pageNotFoundText: "请检查地址，或搜索你需要的内容。",
   pageFailed: "无法显示此页面", reloadPage: "重新加载页面",
 
-  overview: "概览", sql: "SQL", history: "历史", grants: "权限",
+  overview: "概览", sql: "SQL", history: "历史", grants: "权限", duplicate: "创建副本", favourite: "收藏",
   objectNotFound: (name) => `未找到“${name}”`,
   objectNotFoundText: "它可能已被删除或重命名，也可能是你的角色无权查看。",
-  version: (number) => `版本 ${number}`, currentVersion: "当前", noHistory: "暂无变更记录",
+  version: (number) => `版本 ${number}`, currentVersion: "当前", restore: "恢复", noHistory: "暂无变更记录",
   role: "角色", privilege: "权限", grantedBy: "授权者", grant: "授权", revoke: "撤销", everyone: "所有人（PUBLIC）",
   alsoUsage: (schema) => `同时授予模式 ${schema} 的 USAGE 权限（访问该对象需要此权限）`,
   needsUsage: (schema) => `在模式 ${schema} 的所有者授予 USAGE 权限之前，该角色仍无法访问。`,

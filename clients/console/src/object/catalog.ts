@@ -20,7 +20,10 @@ export interface CatalogObject extends QualifiedName {
   searchPath?: string[];
 }
 
-export type ListedObject = Pick<CatalogObject, "kind" | "schema" | "name" | "comment">;
+export type ListedObject = Pick<CatalogObject, "kind" | "schema" | "name" | "comment"> & {
+  /** The one that a dashboard or report shows, if it has one. */
+  title: string | null;
+};
 
 /** The kind of the row `c` of `pg_class`, which calls metrics a view. */
 export const RELATION_KIND = `CASE WHEN c.oid IN (SELECT oid FROM sys.metric_views) THEN 'metrics'
@@ -28,9 +31,10 @@ export const RELATION_KIND = `CASE WHEN c.oid IN (SELECT oid FROM sys.metric_vie
 
 /** Everything that the role can use, as `ListedObject`. */
 export const ALL_OBJECTS = `
-SELECT kind, schema_name::text AS schema, name::text AS name, comment FROM sys.objects
+SELECT kind, schema_name::text AS schema, name::text AS name, comment, title FROM sys.objects
+LEFT JOIN (SELECT dashboard_id::int8 AS id, title FROM sys.dashboards UNION ALL SELECT report_id::int8, nullif(title, name::text) FROM sys.reports) titles ON id = object_id
 UNION ALL
-SELECT ${RELATION_KIND}, n.nspname::text, c.relname::text, obj_description(c.oid, 'pg_class')
+SELECT ${RELATION_KIND}, n.nspname::text, c.relname::text, obj_description(c.oid, 'pg_class'), NULL
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 WHERE ${USER_SCHEMAS} AND c.relkind IN ('r', 'p', 'v') AND has_any_column_privilege(c.oid, 'SELECT')
   AND c.oid NOT IN (SELECT object_id FROM sys.objects)

@@ -1,4 +1,4 @@
-// The objects that the user has opened lately, for Home and the search.
+// The objects that the user has opened lately or marked as favourites, for Home and the search.
 
 import { buildCallerKey } from "../api/login.ts";
 import type { QualifiedName } from "../api/quote.ts";
@@ -18,6 +18,17 @@ function identify({ kind, schema, name }: Visit): string {
 export function recordVisit(visit: Visit): void {
   const key = buildCallerKey("visits");
   saveStored(key, [...new Set([identify(visit), ...loadStored<string[]>(key, [])])].slice(0, VISITS_MAX));
+}
+
+export function setFavourite(object: Visit, isOn: boolean): void {
+  const key = buildCallerKey("favourites");
+  const others = loadStored<string[]>(key, []).filter((other) => other !== identify(object));
+  saveStored(key, isOn ? [...others, identify(object)] : others);
+}
+
+export function listFavourites<T extends Visit>(objects: T[]): T[] {
+  const favourites = loadStored<string[]>(buildCallerKey("favourites"), []);
+  return objects.filter((object) => favourites.includes(identify(object)));
 }
 
 /** The most recently opened come first, and the others keep their order. */

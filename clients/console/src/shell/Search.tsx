@@ -1,4 +1,4 @@
-// Ctrl-K: finds any page or object by its name or comment.
+// Ctrl-K: finds any page or object by its name, title or comment.
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
@@ -49,11 +49,11 @@ export function SearchDialog({ onClose }: { onClose: () => void }): JSX.Element 
     { title: common.pages[id], kind: common.kinds.page, icon: id, href: buildPageHref(id), alias: en.pages[id] }
   ));
   const objects = sortByVisit(data?.rows ?? []).map((object): Entry => ({
-    title: displayName(object),
+    title: object.title || displayName(object),
     kind: translateValue(common.kinds, object.kind),
     icon: object.kind === "chart" ? "chart" : (findPage(object.kind)?.id ?? "sql"),
     href: buildObjectHref(object.kind, object),
-    comment: object.comment,
+    comment: [object.title && displayName(object), object.comment].filter(Boolean).join(" · "),
   }));
   const matches = findMatches([...pages, ...objects], text);
   useEffect(() => void document.getElementById(`match-${index}`)?.scrollIntoView({ block: "nearest" }), [index]);

@@ -1,16 +1,17 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type QualifiedName, quoteLiteral } from "../../api/quote.ts";
+import { type QualifiedName, formatName, quoteLiteral } from "../../api/quote.ts";
 import { Backtest } from "../../automation/Backtest.tsx";
 import { type Definition, PrintedDefinition, closeExpression, joinStatements, splitList, trimQuery, unquote, writeAlter, writeClause, writeCreate, writeName } from "../../automation/definition.ts";
 import { DurationField } from "../../automation/duration.tsx";
-import { Editor, useDraft } from "../../automation/Editor.tsx";
+import { Editor, bindDraft } from "../../automation/Editor.tsx";
 import { words } from "../../automation/messages.ts";
 import { MoreOptions, Status, listStatuses } from "../../automation/parts.tsx";
 import { ChannelsField, ObjectField } from "../../automation/pickers.tsx";
 import { type Trigger, TriggerField, readTrigger, writeTrigger } from "../../automation/trigger.tsx";
 import { common, translateValue } from "../../i18n/index.ts";
 import { Button, Card, DataTable, NameField, SelectField, TextAreaField, TextField, proposeName } from "../../ui/index.ts";
+import { useUnsaved } from "../../ui/unsaved.tsx";
 import { Transition } from "./History.tsx";
 import { Labels } from "./labels.tsx";
 import { t } from "./messages.ts";
@@ -124,23 +125,25 @@ function Levels({ value, onChange }: { value: Level[]; onChange: (levels: Level[
 const EXAMPLE = "SELECT service, avg((status >= 500)::int) AS rate\nFROM requests WHERE at > now() - interval '5 minutes'\nGROUP BY service";
 
 export function AlertForm({ existing, query = "" }: { existing?: [QualifiedName, PrintedDefinition]; query?: string }): JSX.Element {
-  const [initial] = useState((): AlertDraft => (existing ? readDraft(existing[1]) : {
-    ...readDraft(new PrintedDefinition("")), trigger: readTrigger("EVERY '1 minute'"), query, levels: [{ condition: "", severity: "warning" }],
+  const saved = existing ? { ...readDraft(existing[1]), name: existing[0] } : null;
+  const { draft, update, forget, notice } = useUnsaved(`alert ${saved ? formatName(saved.name) : `for ${query}`}`, saved, () => ({
+    ...readDraft(new PrintedDefinition("")), name: proposeName(), trigger: readTrigger("EVERY '1 minute'"), query, levels: [{ condition: "", severity: "warning" }],
   }));
-  const [name, setName] = useState(existing?.[0] ?? proposeName());
-  const { draft, bind, update } = useDraft(initial);
+  const { name } = draft;
+  const { bind } = bindDraft(draft, update);
   const [isTesting, setTesting] = useState(false);
   const definition = define(draft);
   const levels = draft.levels.filter(({ condition }) => condition.trim());
   const isComplete = name.name && definition.clauses.trigger && draft.query.trim();
   // An interval would first fire at its next multiple. A time of day was chosen on purpose.
   const evaluation = draft.trigger.kind === "every" ? `EXECUTE ALERT ${writeName(name)}` : "";
-  const statement = existing ? writeAlter("alert", name, define(initial), definition) : joinStatements([writeCreate("alert", name, definition), evaluation]);
+  const statement = saved ? writeAlter("alert", name, define(saved), definition) : joinStatements([writeCreate("alert", name, definition), evaluation]);
   return (
     <Editor<DryRunRow> page="alerts" kind="alert" name={name} newTitle={existing ? undefined : t.newAlert} statement={isComplete ? statement : null}
-      dryRun={{ sql: writeDryRun(name), render: (rows) => <DryRunTable rows={rows} /> }}>
+      onLeave={forget} dryRun={{ sql: writeDryRun(name), render: (rows) => <DryRunTable rows={rows} /> }}>
+      {notice}
       <Card title={t.whatToWatch}>
-        {!existing && <NameField value={name} onChange={setName} />}
+        {!existing && <NameField {...bind("name")} />}
         <TextAreaField label={words.query} hint={t.queryHint} placeholder={EXAMPLE} isCode required rows={6} {...bind("query")} />
         <TextField label={t.keys} hint={t.keysHint} placeholder="service" {...bind("keys")} />
         <TriggerField hasQuery {...bind("trigger")} />

@@ -20,7 +20,7 @@ export const en = {
   failingJobs: "Failing jobs",
   noFailingJobs: "No job is failing",
   failures: (count: number) => (count === 1 ? "Failed once" : `Failed ${count} times`),
-  recentDashboards: "Recent dashboards",
+  favourites: "Favourites", recentDashboards: "Recent dashboards",
   recentData: "Tables and charts",
   seeAll: "See all",
 };

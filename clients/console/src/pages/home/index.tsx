@@ -7,8 +7,8 @@ import { getCaller } from "../../api/login.ts";
 import { displayName } from "../../api/quote.ts";
 import { common, translateValue } from "../../i18n/index.ts";
 import { ALL_OBJECTS, type ListedObject } from "../../object/catalog.ts";
-import { type Visit, sortByVisit } from "../../object/visits.ts";
-import { buildObjectHref, buildPageHref } from "../../registry.ts";
+import { type Visit, listFavourites, sortByVisit } from "../../object/visits.ts";
+import { buildObjectHref, buildPageHref, findPage } from "../../registry.ts";
 import { buildHref } from "../../router.ts";
 import { Badge, Button, Card, Icon, Loaded, Menu, PageLayout, type Tone } from "../../ui/index.ts";
 import { t } from "./messages.ts";
@@ -67,18 +67,19 @@ function FailingJobs(): JSX.Element {
   );
 }
 
-function Shelf({ title, href, objects }: { title: string; href: string; objects: ListedObject[] }): JSX.Element | null {
+/** With the address of a page that lists all, it shows only the first six. */
+function Shelf({ title, href, objects }: { title: string; href?: string; objects: ListedObject[] }): JSX.Element | null {
   if (objects.length === 0) return null;
   return (
     <section class="stack tight home-shelf" aria-label={title}>
-      <div class="row spread"><h2>{title}</h2><a href={href}>{t.seeAll}</a></div>
+      <div class="row spread"><h2>{title}</h2>{href && <a href={href}>{t.seeAll}</a>}</div>
       <div class="grid">
-        {sortByVisit(objects).slice(0, 6).map((object) => (
+        {sortByVisit(objects).slice(0, href ? 6 : undefined).map((object) => (
           <a class="card home-tile" href={buildObjectHref(object.kind, object)}>
-            <span class="empty-icon"><Icon name={object.kind === "dashboard" ? "dashboards" : object.kind === "chart" ? "chart" : "tables"} /></span>
+            <span class="empty-icon"><Icon name={object.kind === "chart" ? "chart" : (findPage(object.kind)?.id ?? "sql")} /></span>
             <span class="truncate">
-              <strong>{displayName(object)}</strong>
-              <span class="muted truncate">{object.comment ?? translateValue(common.kinds, object.kind)}</span>
+              <strong>{object.title || displayName(object)}</strong>
+              <span class="muted truncate">{object.comment ?? (object.title ? displayName(object) : translateValue(common.kinds, object.kind))}</span>
             </span>
           </a>
         ))}
@@ -102,6 +103,7 @@ function Overview({ objects, onInstall }: { objects: ListedObject[]; onInstall: 
       </>
     }>
       {(canCreate || select("alert", "schedule").length > 0) && <div class="columns"><FiringAlerts /><FailingJobs /></div>}
+      <Shelf title={t.favourites} objects={listFavourites(objects)} />
       <Shelf title={t.recentDashboards} href={buildPageHref("dashboards")} objects={select("dashboard")} />
       <Shelf title={t.recentData} href={buildPageHref(canReadTables ? "tables" : "dashboards")} objects={select("table", "view", "materialized view", "chart")} />
     </PageLayout>

@@ -22,7 +22,7 @@ export const zh: typeof en = {
   failingJobs: "失败的任务",
   noFailingJobs: "没有失败的任务",
   failures: (count) => `连续失败 ${count} 次`,
-  recentDashboards: "最近的仪表板",
+  favourites: "我的收藏", recentDashboards: "最近的仪表板",
   recentData: "数据表与图表",
   seeAll: "查看全部",
 };

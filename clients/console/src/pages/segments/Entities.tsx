@@ -7,6 +7,8 @@ import { USER_SCHEMAS } from "../../api/login.ts";
 import { type QualifiedName, displayName, quoteIdentifier, quoteName } from "../../api/quote.ts";
 import { formatNumber } from "../../i18n/format.ts";
 import { common } from "../../i18n/index.ts";
+import { AttributeDialog } from "../../object/attribute/AttributeDialog.tsx";
+import { attributeWords } from "../../object/attribute/messages.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { buildObjectHref } from "../../registry.ts";
 import { buildHref } from "../../router.ts";
@@ -132,6 +134,7 @@ function EntityOverview({ name }: { name: QualifiedName }): JSX.Element {
   const state = useFields(quoteName(name));
   const entity = useQuery<Entity>(ENTITIES).data?.rows.find((row) => quoteName(row) === quoteName(name));
   const [isLinking, setLinking] = useState(false);
+  const [isAdding, setAdding] = useState(false);
   const attributes: TableColumn<Field>[] = [
     { title: common.name, render: (field) => field.label },
     { title: t.column, isOptional: true, render: (field) => <code>{field.name}</code> },
@@ -155,11 +158,14 @@ function EntityOverview({ name }: { name: QualifiedName }): JSX.Element {
             ]} />
           </Card>
           <div class="columns">
-            <Card title={t.attributes} isFlush><DataTable label={t.attributes} columns={attributes} rows={fields.columns} /></Card>
+            <Card title={t.attributes} isFlush actions={<Button isSmall icon="plus" onClick={() => setAdding(true)}>{attributeWords.newAttribute}</Button>}>
+              <DataTable label={t.attributes} columns={attributes} rows={fields.columns} />
+            </Card>
             <Card title={t.relatedTables} isFlush actions={<Button isSmall icon="plus" onClick={() => setLinking(true)}>{t.linkTable}</Button>}>
               <DataTable label={t.relatedTables} columns={related} rows={fields.related} empty={<p class="table-empty">{t.relatedText}</p>} />
             </Card>
           </div>
+          {isAdding && <AttributeDialog table={fields.table} onClose={() => setAdding(false)} />}
           {isLinking && <LinkDialog fields={fields} onClose={() => setLinking(false)} />}
         </>
       )}

@@ -16,13 +16,16 @@ import {
 import { DashboardButton } from "./DashboardButton.tsx";
 import { type Format, type Options, type Report, detectFormat, loadFile, previewFile, proposeTableName } from "./files.ts";
 import { t } from "./messages.ts";
+import { replaceRows } from "./replace.ts";
 
 const TYPES = [
   "text", "bigint", "integer", "numeric", "double precision", "boolean", "date", "timestamp without time zone",
   "timestamp with time zone", "time without time zone", "interval", "uuid", "jsonb",
 ];
 const ENCODINGS = ["UTF-8", "GB18030", "Big5", "UTF-16LE", "Shift_JIS", "windows-1252"];
-const TABLE_EXISTS = "SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1 AND c.relname = $2";
+const EXISTING_TABLE = `
+SELECT has_table_privilege(c.oid, 'TRUNCATE') AND has_schema_privilege(n.oid, 'CREATE') AS "canReplace"
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1 AND c.relname = $2`;
 
 function FilePicker({ onPick }: { onPick: (file: File) => void }): JSX.Element {
   const input = useRef<HTMLInputElement>(null);
@@ -76,20 +79,24 @@ function LoadForm({ file, table, onLoaded, onCancel }: LoadFormProps): JSX.Eleme
   const [options, setOptions] = useState<Options>({});
   const [types, setTypes] = useState(new Map<string, string>());
   const [skipsInvalid, setSkipsInvalid] = useState(false);
+  // The name of the table, so that the choice does not pass to another one.
+  const [replaced, setReplaced] = useState("");
   const preview = useLoad((signal) => previewFile(file, options, signal), [options], { debounceMs: options.sheet ? 400 : 0, ignoresWrites: true });
-  const existing = useQuery(TABLE_EXISTS, [name.schema, name.name], { debounceMs: 150 });
+  const existing = useQuery<{ canReplace: boolean }>(EXISTING_TABLE, [name.schema, name.name], { debounceMs: 150 });
   const loading = useAction();
   const controller = useMemo(() => new AbortController(), []);
   useEffect(() => () => controller.abort(), []);
 
   const exists = existing.data?.rows.length === 1;
+  const canReplace = existing.data?.rows[0]?.canReplace;
+  const replaces = canReplace && replaced === quoteName(name);
   const getType = (column: Column): string => types.get(column.name) ?? column.type;
   const definitions = preview.data?.columns.map((column) => `${quoteIdentifier(column.name)} ${getType(column)}`) ?? [];
   const isReady = name.name !== "" && preview.data !== undefined && !preview.isLoading && !existing.isLoading;
   const load = async (): Promise<void> => {
     const creation: Options = exists ? {} : { create: "true", columns: types.size > 0 ? definitions.join(", ") : "" };
-    const report = await loadFile(file, name, { ...options, ...creation, on_error: skipsInvalid ? "ignore" : "" }, controller.signal);
-    onLoaded(name, report);
+    const send = (into: QualifiedName): Promise<Report> => loadFile(file, into, { ...options, ...creation, on_error: skipsInvalid ? "ignore" : "" }, controller.signal);
+    onLoaded(name, await (replaces ? replaceRows(name, send) : send(name)));
     reloadQueries();
   };
   const renderType = (column: Column): JSX.Element => (
@@ -100,7 +107,8 @@ function LoadForm({ file, table, onLoaded, onCancel }: LoadFormProps): JSX.Eleme
     <Form onSubmit={() => void (isReady && !loading.isBusy && loading.run(load))}>
       <Card title={file.name} actions={<span class="muted">{formatBytes(file.size)}</span>}>
         <NameField value={name} onChange={setName} />
-        {exists && <Notice>{t.exists(displayName(name))}</Notice>}
+        {exists && <Notice tone={replaces ? "warning" : "info"}>{(replaces ? t.replaces : t.exists)(displayName(name))}</Notice>}
+        {canReplace && <CheckboxField label={t.replace} value={!!replaces} onChange={(isOn) => setReplaced(isOn ? quoteName(name) : "")} />}
         <ReadingOptions format={format} options={options} onChange={(next) => { setOptions(next); setTypes(new Map()); }} />
       </Card>
       <Loaded state={preview}>
@@ -128,7 +136,7 @@ function LoadForm({ file, table, onLoaded, onCancel }: LoadFormProps): JSX.Eleme
         <CheckboxField label={t.skipInvalid} value={skipsInvalid} onChange={setSkipsInvalid} disabled={format === "parquet"} />
         <div class="row">
           <Button onClick={onCancel}>{common.cancel}</Button>
-          <Button type="submit" variant="primary" icon="upload" disabled={!isReady} isBusy={loading.isBusy}>{t.load}</Button>
+          <Button type="submit" variant={replaces ? "danger" : "primary"} icon="upload" disabled={!isReady} isBusy={loading.isBusy}>{replaces ? t.replace : t.load}</Button>
         </div>
       </div>
     </Form>
