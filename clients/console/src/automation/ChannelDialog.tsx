@@ -6,7 +6,7 @@ import { useQuery } from "../api/hooks.ts";
 import { type QualifiedName, displayName, quoteLiteral } from "../api/quote.ts";
 import { common } from "../i18n/index.ts";
 import { getLanguage } from "../preferences.ts";
-import { NameField, SelectField, StatementDialog, TextField, proposeName, showToast } from "../ui/index.ts";
+import { NameField, SelectField, StatementDialog, TextAreaField, TextField, proposeName, showToast } from "../ui/index.ts";
 import { type Definition, joinStatements, writeAlter, writeCreate, writeName } from "./definition.ts";
 import { words } from "./messages.ts";
 
@@ -34,6 +34,8 @@ const OPTIONS: Record<string, [Option[], Option[]]> = {
   log: [[], []],
 };
 
+const DKIM: Option[] = ["dkim_selector", "dkim_domain", "dkim_key"];
+
 const PLACEHOLDERS: Partial<Record<Option, string>> = { host: "smtp.example.com", sender: "shop@example.com", delivery_domains: "example.com", url: "https://", rate_limit: "20/min" };
 const CHOICES: Partial<Record<Option, [string, string][]>> = {
   tls: [["starttls", "STARTTLS"], ["implicit", "TLS"], ["none", ""]],
@@ -47,10 +49,11 @@ export function ChannelDialog({ channel, onClose, onSaved }: { channel?: Channel
   const [typed, setTyped] = useState<Record<string, string>>(channel || getLanguage() === "en" ? {} : { locale: "zh-CN" });
   const secretNames = useQuery<{ name: string }>("SELECT name FROM sys.secrets WHERE schema_name = $1", [name.schema]).data?.rows.map((row) => row.name);
   const [required, others] = OPTIONS[type] ?? [["url"], []];
-  const keys: Option[] = [...required, ...others, "locale", "rate_limit"];
+  const usual: Option[] = [...required, ...others, "locale", "rate_limit"];
+  const keys = type === "email" ? [...usual, ...DKIM] : usual;
   const isStoredSecret = (key: string): boolean => stored[key]?.startsWith("SECRET ") ?? false;
   const isSecret = (key: string): boolean => (
-    isStoredSecret(key) || ["password", "authorization", "routing_key", "sign_secret"].includes(key) || (key === "url" && CHATS.includes(type))
+    isStoredSecret(key) || ["password", "authorization", "routing_key", "sign_secret", "dkim_key"].includes(key) || (key === "url" && CHATS.includes(type))
   );
   const readValue = (key: string): string => typed[key] ?? (isSecret(key) ? "" : (stored[key] ?? ""));
 
@@ -80,6 +83,8 @@ export function ChannelDialog({ channel, onClose, onSaved }: { channel?: Channel
     const choices = CHOICES[key]?.map(([value, label]) => [value, label || words.none] as const);
     if (choices) return <SelectField key={key} {...field} options={[["", words.byDefault], ...choices]} />;
     const hint = isStoredSecret(key) ? words.keepSecret : isSecret(key) ? words.secretHint : key === "recipients" ? words.recipientsHint : undefined;
+    // A password field would drop the line breaks of a key.
+    if (key === "dkim_key") return <TextAreaField key={key} {...field} hint={hint} isCode />;
     return (
       <TextField key={key} {...field} hint={hint} placeholder={PLACEHOLDERS[key]} required={required.includes(key) && !isStoredSecret(key)}
         type={isSecret(key) ? "password" : "text"} autocomplete={isSecret(key) ? "new-password" : "off"} />
@@ -94,7 +99,8 @@ export function ChannelDialog({ channel, onClose, onSaved }: { channel?: Channel
       statement={isComplete ? write(false) : null} shownStatement={write(true) || words.unchanged} disabled={!write(false)} onDone={finish}>
       {!channel && <NameField value={name} onChange={setName} />}
       {!channel && <SelectField label={common.type} value={type} onChange={setType} options={Object.entries(words.channelTypes)} />}
-      <div class="field-row">{keys.map(renderField)}</div>
+      <div class="field-row">{usual.map(renderField)}</div>
+      {type === "email" && <details class="auto-details"><summary>DKIM</summary><div class="stack">{DKIM.map(renderField)}</div></details>}
     </StatementDialog>
   );
 }

@@ -57,7 +57,7 @@ export const en = {
     host: "Mail server", port: "Port", tls: "Encryption", username: "User name", password: "Password", sender: "Sender",
     recipients: "Recipients", url: "URL", authorization: "Authorization header", sign_secret: "Signing secret",
     routing_key: "Routing key", locale: "Language of messages", rate_limit: "Rate limit", reply_to: "Reply to",
-    delivery_domains: "Domains of subscribers",
+    delivery_domains: "Domains of subscribers", dkim_selector: "DKIM selector", dkim_domain: "DKIM domain", dkim_key: "DKIM private key (PEM)",
   },
   recipientsHint: "Separated by commas. Campaigns need none.", secretHint: "Stored encrypted, and never shown again.",
   keepSecret: "Leave empty to keep the stored value.", byDefault: "Default",

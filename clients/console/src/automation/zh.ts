@@ -59,7 +59,7 @@ export const zh: typeof en = {
     host: "邮件服务器", port: "端口", tls: "加密方式", username: "用户名", password: "密码", sender: "发件人",
     recipients: "收件人", url: "URL", authorization: "Authorization 请求头", sign_secret: "签名密钥",
     routing_key: "路由密钥", locale: "消息语言", rate_limit: "速率限制", reply_to: "回复地址",
-    delivery_domains: "订阅人的邮箱域名",
+    delivery_domains: "订阅人的邮箱域名", dkim_selector: "DKIM 选择器", dkim_domain: "DKIM 域名", dkim_key: "DKIM 私钥（PEM）",
   },
   recipientsHint: "用英文逗号分隔。仅用于营销活动时可不填。", secretHint: "加密保存，之后不再显示。",
   keepSecret: "留空则保留已保存的值。", byDefault: "默认",

@@ -11,6 +11,7 @@ import { navigate } from "../../router.ts";
 import { Button, Card, EmptyState, Facts, Loaded, Menu, PageLayout, StatementDialog, showToast } from "../../ui/index.ts";
 import { ConfirmDrop } from "./ConfirmDrop.tsx";
 import { t } from "./messages.ts";
+import { ResetDialog } from "./PasswordLink.tsx";
 import { Privileges } from "./privileges.tsx";
 import { ROLES, type Role, RoleBadges, RoleDialog, buildRoleHref, listRoleChoices } from "./Roles.tsx";
 
@@ -47,6 +48,7 @@ export function RolePage({ name }: { name: string }): JSX.Element {
   return (
     <PageLayout title={name} parent="admin" badges={<RoleBadges role={role} />} actions={
       <>
+        {role.login && <Button onClick={() => dialogs.open((close) => <ResetDialog role={name} onClose={close} />)}>{t.resetPassword}</Button>}
         <Button icon="edit" onClick={() => dialogs.open((close) => <RoleDialog role={role} all={all} onClose={close} />)}>{common.edit}</Button>
         <Menu icon="more" label={common.more} items={[{ label: common.drop, icon: "trash", isDanger: true, onSelect: drop }]} />
       </>

@@ -11,6 +11,7 @@ import { getTimeZone } from "../../preferences.ts";
 import { buildHref } from "../../router.ts";
 import { Badge, Button, CheckboxField, StatementDialog, TextField, showToast } from "../../ui/index.ts";
 import { t } from "./messages.ts";
+import { InviteDialog } from "./PasswordLink.tsx";
 
 export interface Role {
   name: string;
@@ -84,11 +85,13 @@ export function RoleDialog({ role, all, onClose }: { role?: Role; all: Role[]; o
 export function Roles(): JSX.Element {
   const state = useQuery<Role>(ROLES);
   const dialogs = useDialogs();
-  const create = (): void => dialogs.open((close) => <RoleDialog all={state.data?.rows ?? []} onClose={close} />);
+  const all = state.data?.rows ?? [];
+  const create = (): void => dialogs.open((close) => <RoleDialog all={all} onClose={close} />);
+  const invite = (): void => dialogs.open((close) => <InviteDialog roles={listRoleChoices(all)} onClose={close} />);
   return (
     <>
       <FilteredTable label={t.roles} state={state} searchIn={(role) => [role.name, ...(role.roles ?? [])]}
-        actions={<Button variant="primary" icon="plus" onClick={create}>{t.newRole}</Button>} columns={[
+        actions={<><Button icon="mail" onClick={invite}>{t.invite}</Button><Button variant="primary" icon="plus" onClick={create}>{t.newRole}</Button></>} columns={[
           { title: common.name, render: ({ name }) => <span class="auto-name"><a href={buildRoleHref(name)}>{name}</a></span> },
           { title: common.type, render: (role) => <span class="auto-chips"><RoleBadges role={role} /></span> },
           { title: t.memberOf, isOptional: true, render: ({ roles }) => <span class="auto-chips">{roles?.map((name) => <Chip key={name} text={name} />)}</span> },

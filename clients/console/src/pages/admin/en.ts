@@ -7,6 +7,9 @@ export const en = {
   noPrivileges: "No privilege was granted to this role directly.", noMemberships: "It is a member of no role.",
   addToRole: "Add to a role", grantPrivilege: "Grant a privilege", revokeItem: (item: string) => `Revoke ${item}`,
   granted: "Granted", revoked: "Revoked", allTables: "All tables of a schema",
+  invite: "Invite", resetPassword: "Reset password", createLink: "Create link", link: "Link",
+  resetText: "The current password works until the link is used.",
+  linkText: (role: string) => `Send this link only to ${role}. Whoever opens it can choose the password. It works once, within 3 days.`,
   predefined: {
     pg_read_all_data: "Reads all tables", pg_write_all_data: "Writes all tables", pg_monitor: "Monitors the server",
     pg_signal_backend: "Cancels queries", sl_view_charts: "Views all dashboards", sl_manage_tenant: "Manages the tenant",

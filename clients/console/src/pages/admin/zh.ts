@@ -9,6 +9,9 @@ export const zh: typeof en = {
   noPrivileges: "没有直接授予此角色的权限。", noMemberships: "不属于任何角色。",
   addToRole: "加入角色", grantPrivilege: "授予权限", revokeItem: (item) => `撤销 ${item}`,
   granted: "已授权", revoked: "已撤销", allTables: "模式中的所有表",
+  invite: "邀请", resetPassword: "重置密码", createLink: "创建链接", link: "链接",
+  resetText: "使用链接之前，当前密码仍然有效。",
+  linkText: (role) => `请只将此链接发送给 ${role}。任何人打开它都可以设置密码。链接 3 天内有效，只能使用一次。`,
   predefined: {
     pg_read_all_data: "读取所有表", pg_write_all_data: "写入所有表", pg_monitor: "监控服务器",
     pg_signal_backend: "取消查询", sl_view_charts: "查看所有仪表板", sl_manage_tenant: "管理租户",

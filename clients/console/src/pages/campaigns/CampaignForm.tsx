@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useMemo } from "preact/hooks";
+import { useMemo, useRef } from "preact/hooks";
 import { useQuery } from "../../api/hooks.ts";
 import { type QualifiedName, displayName, formatName } from "../../api/quote.ts";
 import { PrintedDefinition, joinStatements, writeAlter, writeCreate, writeName } from "../../automation/definition.ts";
@@ -11,7 +11,7 @@ import { type Choice, ChoiceField, ListField, useNameChoices, useObjectChoices }
 import { TriggerField } from "../../automation/trigger.tsx";
 import { common } from "../../i18n/index.ts";
 import { buildPageHref } from "../../registry.ts";
-import { Card, CheckboxField, NameField, Notice, SelectField, TextField, proposeName } from "../../ui/index.ts";
+import { Button, Card, CheckboxField, NameField, Notice, SelectField, TextField, proposeName } from "../../ui/index.ts";
 import { useUnsaved } from "../../ui/unsaved.tsx";
 import { CAMPAIGN_TEMPLATES, type EntityColumn, SEGMENTS, useEntityColumns } from "./columns.ts";
 import { ConditionField } from "./ConditionField.tsx";
@@ -20,6 +20,7 @@ import { t } from "./messages.ts";
 import { Preview, type PreviewRow, writePreview } from "./Preview.tsx";
 import { StepEditor } from "./StepEditor.tsx";
 import { createStep, flattenSteps } from "./steps.ts";
+import { TestMailDialog } from "./TestMail.tsx";
 
 interface SectionProps extends Draft<CampaignDraft> {
   columns: EntityColumn[];
@@ -57,6 +58,7 @@ function GoalCard({ draft, bind, columns }: SectionProps): JSX.Element {
           <TextField label={t.holdout} hint={t.holdoutHint} type="number" placeholder="0" {...bind("holdout")} />
         </div>
       )}
+      <CheckboxField label={t.countClicks} {...bind("countsClicks")} />
     </Card>
   );
 }
@@ -112,11 +114,19 @@ export function CampaignForm({ existing, segment = "" }: { existing?: [Qualified
   const statement = saved
     ? writeAlter("campaign", name, define(saved), define(draft))
     : joinStatements([writeCreate("campaign", name, define(draft)), startsPaused ? `PAUSE CAMPAIGN ${writeName(name)}` : ""]);
+  const isComplete = name.name !== "" && isDraftComplete(draft);
+  const frame = useRef<HTMLDivElement>(null);
+  const test = (): void => {
+    if (!frame.current!.closest("form")!.reportValidity() || !isComplete) return;
+    // Unsaved changes are tested on a copy, which leaves the running campaign as it is.
+    const tested = saved && statement ? { ...name, name: `test_${name.name}` } : name;
+    dialogs.open((close) => <TestMailDialog name={tested} unsaved={statement ? define(draft) : undefined} onClose={close} />);
+  };
   return (
     <>
       <Editor<PreviewRow> page="campaigns" kind="campaign" name={name} newTitle={existing ? undefined : t.newCampaign} onLeave={unsaved.forget}
-        statement={name.name && isDraftComplete(draft) ? statement : null}
-        dryRun={{ label: t.preview, sql: writePreview(name), warns: true, render: (rows) => <Preview rows={rows} /> }}>
+        statement={isComplete ? statement : null}
+        dryRun={{ label: t.preview, sql: writePreview(name), warns: true, render: (rows) => <Preview rows={rows} draft={draft} /> }}>
         {unsaved.notice}
         {segmentRows?.length === 0 && !existing && <Notice><p>{t.needsSegment} <a href={buildPageHref("segments")}>{t.openSegments}</a></p></Notice>}
         <Card>
@@ -125,7 +135,9 @@ export function CampaignForm({ existing, segment = "" }: { existing?: [Qualified
           {!existing && <CheckboxField label={t.startPaused} value={startsPaused} onChange={(startsPaused) => unsaved.update({ startsPaused })} />}
         </Card>
         <Card title={t.audience}><AudienceFields {...form} columns={context.columns} segments={context.segments} isNew={!existing} /></Card>
-        <Card title={t.steps}><StepEditor context={context} {...bind("steps")} /></Card>
+        <Card title={t.steps} actions={<div ref={frame}><Button isSmall icon="mail" onClick={test}>{t.testMail}</Button></div>}>
+          <StepEditor context={context} {...bind("steps")} />
+        </Card>
         <GoalCard {...form} columns={context.columns} />
         <LimitsCard {...form} />
       </Editor>

@@ -12,6 +12,7 @@ import { formatNumber, formatPercent } from "../../i18n/format.ts";
 import { common, translateValue } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { Badge, Button, Card, EmptyState, Facts, Loaded, Notice, Stat, type Tab } from "../../ui/index.ts";
+import { Clicks } from "./Clicks.tsx";
 import { describeCondition } from "./condition.ts";
 import { type CampaignDraft, readDraft } from "./draft.ts";
 import { t } from "./messages.ts";
@@ -19,6 +20,7 @@ import { Preview, type PreviewRow, writePreview } from "./Preview.tsx";
 import { Actions, DeadLetters, Enrolments } from "./records.tsx";
 import { Results } from "./Results.tsx";
 import { StepList } from "./StepList.tsx";
+import { TestMailDialog } from "./TestMail.tsx";
 
 export interface Campaign extends QualifiedName {
   id: number;
@@ -106,20 +108,25 @@ function Overview({ campaign, dialogs }: { campaign: Campaign; dialogs: Dialogs 
         <Card title={t.steps}>
           <StepList id={campaign.id} entry={describeEntry(draft)} note={draft.entry === "ALL" ? describeTrigger(writeTrigger(draft.trigger)) : undefined} steps={draft.steps} />
         </Card>
-        <div class="stack">{draft.goal.kind && <Results id={campaign.id} steps={draft.steps} />}<Rules draft={draft} /></div>
+        <div class="stack">
+          {draft.goal.kind && <Results id={campaign.id} steps={draft.steps} />}
+          <Clicks id={campaign.id} isCounting={draft.countsClicks} />
+          <Rules draft={draft} />
+        </div>
       </div>
     </>
   );
 }
 
-function Samples({ name }: { name: QualifiedName }): JSX.Element {
-  return <><p class="muted">{t.previewNote}</p><Loaded state={useQuery<PreviewRow>(writePreview(name))}>{({ rows }) => <Preview rows={rows} />}</Loaded></>;
+function Samples({ campaign }: { campaign: Campaign }): JSX.Element {
+  const state = useQuery<PreviewRow>(writePreview(campaign));
+  return <><p class="muted">{t.previewNote}</p><Loaded state={state}>{({ rows }) => <Preview rows={rows} draft={readCampaign(campaign)} />}</Loaded></>;
 }
 
 function listTabs(campaign: Campaign, dialogs: Dialogs): Tab[] {
   const { id, dead_letters: dead } = campaign;
   return [
-    { id: "preview", label: t.preview, render: () => <Samples name={campaign} /> },
+    { id: "preview", label: t.preview, render: () => <Samples campaign={campaign} /> },
     { id: "enrolments", label: t.enrolments, render: () => <Enrolments id={id} /> },
     { id: "activity", label: t.activity, render: () => <Actions id={id} /> },
     { id: "dead", label: <>{t.deadLetters} {dead > 0 && <Badge tone="danger">{formatNumber(dead)}</Badge>}</>, render: () => (
@@ -138,6 +145,7 @@ export function CampaignPage({ name }: { name: QualifiedName }): JSX.Element {
         actions={campaign && (
           <>
             {readCampaign(campaign).entry === "ALL" && <RunButton kind="campaign" name={name} dialogs={dialogs} label={t.enrolNow} />}
+            <Button icon="mail" onClick={() => dialogs.open((close) => <TestMailDialog name={name} onClose={close} />)}>{t.testMail}</Button>
             <PauseButton kind="campaign" name={name} dialogs={dialogs} isPaused={campaign.state === "paused"} />
             <Button icon="edit" href={buildEditHref("campaigns", name)}>{common.edit}</Button>
           </>

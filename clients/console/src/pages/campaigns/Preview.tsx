@@ -7,7 +7,9 @@ import { words } from "../../automation/messages.ts";
 import { Meter } from "../../automation/parts.tsx";
 import { formatNumber } from "../../i18n/format.ts";
 import { translateValue } from "../../i18n/index.ts";
+import { buildHref } from "../../router.ts";
 import { Badge, DataTable, Notice, type Tone } from "../../ui/index.ts";
+import type { CampaignDraft } from "./draft.ts";
 import { t } from "./messages.ts";
 
 export interface PreviewRow {
@@ -26,7 +28,7 @@ export function writePreview(name: QualifiedName): string {
   return `EXECUTE CAMPAIGN ${writeName(name)} DRY RUN LIMIT 6`;
 }
 
-export function Preview({ rows }: { rows: PreviewRow[] }): JSX.Element {
+export function Preview({ rows, draft: { segment, purpose } }: { rows: PreviewRow[]; draft: CampaignDraft }): JSX.Element {
   const samples = rows.filter(({ outcome }) => outcome === "sample");
   const counts = rows.filter(({ outcome, count }) => outcome === "enrolled" || Number(count) > 0);
   const largest = Math.max(...counts.map(({ count }) => Number(count)));
@@ -37,6 +39,9 @@ export function Preview({ rows }: { rows: PreviewRow[] }): JSX.Element {
         { title: t.outcome, render: ({ outcome }) => <Badge tone={TONES[outcome] ?? "warning"}>{translateValue(t.outcomes, outcome)}</Badge> },
         { title: t.people, render: ({ outcome, count }) => <span class="campaigns-rate">{formatNumber(count)}<Meter share={Number(count) / largest} tone={TONES[outcome] ?? "warning"} /></span> },
       ]} />
+      {counts.some(({ outcome }) => outcome === "consent") && (
+        <Notice><p>{t.lacksConsent} <a href={buildHref(["campaigns"], { tab: "consent", segment, purpose })}>{t.openConsent}</a></p></Notice>
+      )}
       <h3>{t.samples}</h3>
       {samples.length === 0 && <Notice tone="warning">{t.noSamples}</Notice>}
       <div class="grid">

@@ -25,6 +25,11 @@ interface Template extends QualifiedName {
 const TEMPLATES = `
 SELECT template_id::int8::float8 AS id, m.schema_name AS schema, m.name, locale, format, subject, body, comment ${CAMPAIGN_TEMPLATES} ORDER BY 2, 3, 4`;
 
+function writeUnsubscribeLink(format: string): string {
+  const url = "{{ unsubscribe_url }}";
+  return format === "html" ? `<a href="${url}">${t.unsubscribe}</a>` : format === "markdown" ? `[${t.unsubscribe}](${url})` : url;
+}
+
 export interface TemplateDialogProps {
   template?: Template;
   /** Offers only the fields of its entity. */
@@ -39,13 +44,13 @@ export function TemplateDialog({ template, segment = "", onClose, onSaved }: Tem
     name: template ?? proposeName(), locale: template?.locale ?? "", format: template?.format ?? "text", subject: template?.subject ?? "", body: template?.body ?? "",
   });
   const bodyFrame = useRef<HTMLDivElement>(null);
-  const insert = (field: string): void => {
+  const insert = (text: string): void => {
     const area = bodyFrame.current!.querySelector("textarea")!;
-    area.setRangeText(`{{ ${field} }}`, area.selectionStart, area.selectionEnd, "end");
+    area.setRangeText(text, area.selectionStart, area.selectionEnd, "end");
     area.focus();
     update({ body: area.value });
   };
-  const fields = columns.map(({ name, label }) => [/^[a-z_]\w*$/i.test(name) ? `entity.${name}` : `entity[${JSON.stringify(name)}]`, label]);
+  const fields = columns.map(({ name, label }) => [/^[a-z_]\w*$/i.test(name) ? `{{ entity.${name} }}` : `{{ entity[${JSON.stringify(name)}] }}`, label]);
   const statement = [
     `CREATE ${template ? "OR REPLACE " : ""}TEMPLATE ${writeName(draft.name)} FOR CAMPAIGN`,
     draft.locale && `LOCALE ${quoteLiteral(draft.locale)}`,
@@ -62,15 +67,15 @@ export function TemplateDialog({ template, segment = "", onClose, onSaved }: Tem
     <StatementDialog title={template ? words.editTitle(displayName(template)) : t.newTemplate} submitLabel={template ? common.save : common.create} isWide
       statement={draft.name.name && draft.body ? statement : null} onClose={onClose} onDone={finish}>
       {!template && <NameField {...bind("name")} />}
+      <div class="field-row">
+        <SelectField label={t.format} options={Object.entries(t.formats)} {...bind("format")} />
+        <TextField label={t.locale} hint={t.localeHint} placeholder={t.anyLocale} suggestions={["en", "zh-CN"]} disabled={template !== undefined} {...bind("locale")} />
+      </div>
       <TextField label={t.subject} {...bind("subject")} />
       <div ref={bodyFrame}><TextAreaField label={t.body} required rows={6} {...bind("body")} /></div>
       <div class="row" role="group" aria-label={t.insertField}>
         <span class="field-hint">{t.insertField}</span>
-        {[...fields, ["unsubscribe_url", t.unsubscribeLink]].map(([field, label]) => <Button key={field} isSmall onClick={() => insert(field)}>{label}</Button>)}
-      </div>
-      <div class="field-row">
-        <SelectField label={t.format} options={Object.entries(t.formats)} {...bind("format")} />
-        <TextField label={t.locale} hint={t.localeHint} placeholder={t.anyLocale} suggestions={["en", "zh-CN"]} disabled={template !== undefined} {...bind("locale")} />
+        {[...fields, [writeUnsubscribeLink(draft.format), t.unsubscribeLink]].map(([field, label]) => <Button key={field} isSmall onClick={() => insert(field)}>{label}</Button>)}
       </div>
     </StatementDialog>
   );

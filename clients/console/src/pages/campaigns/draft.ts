@@ -24,6 +24,9 @@ export interface CampaignDraft {
   holdout: string;
   consent: string;
   purpose: string;
+  countsClicks: boolean;
+  /** The form does not offer it, but a test of unsaved changes needs it. */
+  footer: string;
   from: string;
   to: string;
   zone: string;
@@ -52,6 +55,7 @@ export function readDraft(printed: PrintedDefinition): CampaignDraft {
     excluded: splitList(printed.find("EXCLUDE SEGMENT")), stop: readCondition(printed.find("EXIT WHEN")), steps: readSteps(printed.command),
     goal: readCondition(goal), within: unquote(within) || "30 days", holdout: shiftDecimal(options.holdout, 100),
     consent: options.consent ?? "opt_in", purpose: options.purpose ?? "", from: from && from.padStart(5, "0"), to: to && to.padStart(5, "0"), zone,
+    countsClicks: ["true", "on"].includes(options.count_clicks), footer: options.unsubscribe_footer ?? "",
     cap, capPeriod, rate, ratePeriod, comment: unquote(printed.find("COMMENT")),
   };
 }
@@ -87,6 +91,8 @@ export function define(draft: CampaignDraft): Definition {
       on_exit: draft.cancelsOnExit ? "'cancel'" : "",
       consent: draft.consent === "opt_in" ? "" : quoteLiteral(draft.consent),
       purpose: draft.purpose && quoteLiteral(draft.purpose),
+      count_clicks: draft.countsClicks ? "true" : "",
+      unsubscribe_footer: draft.footer && quoteLiteral(draft.footer),
     },
     body: `DO ${writeSteps(draft.steps)}`,
   };

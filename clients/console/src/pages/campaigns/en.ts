@@ -50,7 +50,7 @@ export const en = {
     excluded: "Left out", exit_when: "Stop condition met", deleted: "Deleted", error: "Error", segment: "No longer qualifies",
   },
 
-  results: "Goal against holdout", arm: "Group", arms: { holdout: "Holdout", treatment: "Campaign" }, rateColumn: "Conversion", lift: "Lift",
+  results: "Goal against holdout", arms: { holdout: "Holdout", treatment: "Campaign" }, lift: "Lift",
   points: (points: string) => `${points} points`, noResults: "Nobody is enrolled yet.", noHoldout: "Without a holdout, the effect of the campaign cannot be measured.",
   significant: (points: string, p: string) => `The campaign changes conversion by ${points} points. This is unlikely to be chance (p ${p}).`,
   notSignificant: (p: string) => `The difference from the holdout could still be chance (p ${p}).`,
@@ -66,12 +66,24 @@ export const en = {
     + "Messages that you hold back become dead letters, which you can retry."
   ),
   holdBack: "Hold back possible repeats", sendAll: "Send all messages",
-  person: "Person", enrolledAt: "Enrolled at", nextStep: "Next step", findPerson: "Find by key", newest: (count: number) => `Only the newest ${count} are listed.`,
+  person: "Person", enrolledAt: "Enrolled at", findPerson: "Find by key", newest: (count: number) => `Only the newest ${count} are listed.`,
   noDeadLetters: "No dead letters", noDeadLettersText: "Messages and steps that have failed for good appear here.", attempts: "Attempts",
   retry: "Retry", retryAll: "Retry all failed", retryQueued: "The retry is queued", mayHaveArrived: "May have arrived",
   retryWarning: "This message may have arrived already, so a retry can send a second copy.",
 
+  countClicks: "Count clicks on links", clicks: "Clicks", link: "Link", anyLink: "Any link", clickRate: "Of recipients",
+  testMail: "Test mail", send: "Send", testPerson: "As the person with the key", firstMember: "The first member",
+  testNote: "Sends each mail of the campaign to this address, and to nobody else.",
+
+  consentTab: "Consent", given: "Consented", withdrawn: "Withdrawn", unasked: "Never asked", give: "Record consent", withdraw: "Withdraw consent",
+  giveForSegment: "Record consent for a segment", withdrawalsStay: "People who have withdrawn their consent are left out.", haveAgreed: "All of them have agreed",
+  mustHaveAgreed: "Record consent only for people who have really agreed to get these messages. Nobody is asked here.",
+  lacksConsent: "People who have not consented get no message.", openConsent: "Manage consent",
+  lookUp: "Find a person or an address", keyOrAddress: "Key or address", suppressions: "Suppressed addresses", suppress: "Suppress", release: "Release",
+  sources: { bounce: "Bounced", unsubscribe: "Unsubscribed", sql: "Added manually" },
+
   newChannel: "New channel", newTemplate: "New template", noTemplates: "No templates yet", noTemplatesText: "A template is the text of a message, with fields such as the person's name.",
   subject: "Subject", body: "Text", format: "Format", formats: { text: "Plain text", markdown: "Markdown", html: "HTML", json: "JSON" },
   locale: "Language", anyLocale: "Any", localeHint: "Such as zh-CN. Use the same name for each translation.", insertField: "Insert a field", unsubscribeLink: "Unsubscribe link",
+  unsubscribe: "Unsubscribe",
 };

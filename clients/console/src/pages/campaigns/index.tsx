@@ -14,6 +14,7 @@ import { buildHref, useQueryParam } from "../../router.ts";
 import { Badge, Button, EmptyState, PageLayout, Tabs } from "../../ui/index.ts";
 import { CampaignForm } from "./CampaignForm.tsx";
 import { CAMPAIGNS, type Campaign, CampaignPage, describeEntry, readCampaign } from "./CampaignPage.tsx";
+import { Consent } from "./consent/Consent.tsx";
 import { t } from "./messages.ts";
 import { Templates } from "./Templates.tsx";
 
@@ -53,6 +54,7 @@ export default function Campaigns({ route }: PageProps): JSX.Element {
         <Tabs tabs={[
           { id: "campaigns", label: common.pages.campaigns, render: () => <CampaignList /> },
           { id: "templates", label: t.templates, render: () => <Templates /> },
+          { id: "consent", label: t.consentTab, render: () => <Consent /> },
         ]} />
       </PageLayout>
     );

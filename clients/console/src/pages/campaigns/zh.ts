@@ -52,7 +52,7 @@ export const zh: typeof en = {
     excluded: "已排除", exit_when: "满足结束条件", deleted: "已删除", error: "出错", segment: "不再符合条件",
   },
 
-  results: "目标转化与对照组", arm: "分组", arms: { holdout: "对照组", treatment: "活动组" }, rateColumn: "转化率", lift: "提升",
+  results: "目标转化与对照组", arms: { holdout: "对照组", treatment: "活动组" }, lift: "提升",
   points: (points) => `${points} 个百分点`, noResults: "还没有用户参与。", noHoldout: "没有对照组，无法衡量活动的效果。",
   significant: (points, p) => `活动使转化率变化了 ${points} 个百分点，差异显著（p ${p}）。`,
   notSignificant: (p) => `与对照组的差异尚不显著（p ${p}）。`,
@@ -63,12 +63,24 @@ export const zh: typeof en = {
   pendingText: (count) => `${count} 人等待纳入。确认之前不会向他们发送任何消息。`, confirm: "确认", enrolNow: "立即纳入",
   restoredText: (count) => `${count} 人等待纳入。此营销活动是从备份恢复的，可能已向他们发送过消息。暂不发送的消息会成为死信，之后可以重试。`,
   holdBack: "暂不发送可能重复的消息", sendAll: "发送全部消息",
-  person: "用户", enrolledAt: "参与时间", nextStep: "下一步", findPerson: "按用户主键查找", newest: (count) => `仅列出最近的 ${count} 条。`,
+  person: "用户", enrolledAt: "参与时间", findPerson: "按用户主键查找", newest: (count) => `仅列出最近的 ${count} 条。`,
   noDeadLetters: "没有失败记录", noDeadLettersText: "最终失败的消息和步骤会显示在这里。", attempts: "尝试次数",
   retry: "重试", retryAll: "重试所有失败项", retryQueued: "已加入重试队列", mayHaveArrived: "可能已送达",
   retryWarning: "这条消息可能已经送达，重试可能导致重复发送。",
 
+  countClicks: "统计链接点击", clicks: "点击", link: "链接", anyLink: "任一链接", clickRate: "点击率",
+  testMail: "测试邮件", send: "发送", testPerson: "模拟用户的主键", firstMember: "第一个成员",
+  testNote: "将活动的每封邮件发送到此地址，不会发送给其他人。",
+
+  consentTab: "用户授权", given: "已同意", withdrawn: "已撤回", unasked: "未询问", give: "记录同意", withdraw: "撤回同意",
+  giveForSegment: "为分群记录同意", withdrawalsStay: "不包括已撤回同意的用户。", haveAgreed: "这些用户都已同意",
+  mustHaveAgreed: "请只为确实同意接收这些消息的用户记录同意。此操作不会询问用户。",
+  lacksConsent: "未同意接收的用户不会收到消息。", openConsent: "管理用户授权",
+  lookUp: "查找用户或地址", keyOrAddress: "主键或地址", suppressions: "屏蔽名单", suppress: "屏蔽", release: "解除屏蔽",
+  sources: { bounce: "退信", unsubscribe: "已退订", sql: "手动添加" },
+
   newChannel: "新建渠道", newTemplate: "新建模板", noTemplates: "还没有模板", noTemplatesText: "模板是消息的正文，可以包含用户姓名等字段。",
   subject: "主题", body: "正文", format: "格式", formats: { text: "纯文本", markdown: "Markdown", html: "HTML", json: "JSON" },
   locale: "语言", anyLocale: "不限", localeHint: "例如 zh-CN。各语言版本请使用相同的名称。", insertField: "插入字段", unsubscribeLink: "退订链接",
+  unsubscribe: "退订",
 };
