@@ -17,11 +17,14 @@ export interface Definition {
 /** Splits at the separator where it is outside of quotes, comments, brackets and CASE. */
 export function splitOutside(sql: string, isSeparator: (text: string, rest: string) => boolean): string[] {
   const parts = [""];
-  let depth = 0;
+  // CASE and END can also be names, as in `AS end`, so neither reaches beyond its brackets.
+  const open: string[] = [];
   for (const { kind, text, start } of tokenize(sql)) {
-    if (/^([([]|case)$/i.test(text)) depth++;
-    else if (/^([)\]]|end)$/i.test(text)) depth--;
-    if (depth === 0 && kind !== "string" && isSeparator(text, sql.slice(start + text.length))) parts.push("");
+    const word = text.toLowerCase();
+    if (/^([([]|case)$/.test(word)) open.push(word);
+    else if (/^[)\]]$/.test(word)) open.splice(open.findLastIndex((each) => each !== "case"));
+    else if (word === "end" && open.at(-1) === "case") open.pop();
+    if (open.length === 0 && kind !== "string" && isSeparator(text, sql.slice(start + text.length))) parts.push("");
     else parts[parts.length - 1] += text;
   }
   return parts.map((part) => part.trim()).filter(Boolean);

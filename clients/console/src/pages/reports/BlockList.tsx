@@ -2,28 +2,28 @@
 
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { useLoad } from "../../api/hooks.ts";
-import { quoteIdentifier } from "../../api/quote.ts";
-import { readName } from "../../automation/definition.ts";
+import { useLoad, useQuery } from "../../api/hooks.ts";
+import { type QualifiedName, displayName, quoteIdentifier, quoteName } from "../../api/quote.ts";
 import { type Draft, bindDraft } from "../../automation/Editor.tsx";
 import { words } from "../../automation/messages.ts";
-import { type Choice, ChoiceField, ListField, useNameChoices, useObjectChoices } from "../../automation/pickers.tsx";
+import { type Choice, ChoiceField, ListField, useObjectChoices } from "../../automation/pickers.tsx";
 import { common, translateValue } from "../../i18n/index.ts";
 import { ALL_OBJECTS } from "../../object/catalog.ts";
 import { loadColumns } from "../../object/columns.ts";
 import { Button, Card, ErrorBox, type IconName, SqlCode, TextAreaField, TextField } from "../../ui/index.ts";
-import { type Block, createBlock } from "./blocks.ts";
+import { type Block, createBlock, findSource } from "./blocks.ts";
 import { t } from "./messages.ts";
 
 const SOURCES = `SELECT * FROM (${ALL_OBJECTS}) objects WHERE kind IN ('table', 'view', 'materialized view', 'segment') ORDER BY schema, name`;
 
-function TableFields({ draft, bind, update, sources }: Draft<Block> & { sources: Choice[] }): JSX.Element {
-  const { data = [], error } = useLoad(draft.source ? (signal) => loadColumns(readName(draft.source), signal) : null, [draft.source]);
+function TableFields({ draft, bind, update, sources, searchPath }: Draft<Block> & { sources: QualifiedName[]; searchPath: string[] }): JSX.Element {
+  const found = findSource(draft.source, sources, searchPath);
+  const { data = [], error } = useLoad(found ? (signal) => loadColumns(found, signal) : null, [found]);
   const listChoices = (columns: typeof data): Choice[] => columns.map(({ name, label }) => [quoteIdentifier(name), label]);
   const all = listChoices(data);
   return (
     <>
-      <ChoiceField label={t.source} required choices={sources} value={draft.source}
+      <ChoiceField label={t.source} required choices={sources.map((each) => [quoteName(each), displayName(each)])} value={found ? quoteName(found) : draft.source}
         onChange={(source) => update({ ...createBlock("TABLE"), text: draft.text, source })} />
       <ErrorBox error={error} />
       {draft.source && (
@@ -43,8 +43,8 @@ function TableFields({ draft, bind, update, sources }: Draft<Block> & { sources:
   );
 }
 
-export function BlockList({ value, onChange }: { value: Block[]; onChange: (blocks: Block[]) => void }): JSX.Element {
-  const [charts, sources] = [useObjectChoices("chart"), useNameChoices(SOURCES)];
+export function BlockList({ value, onChange, searchPath }: { value: Block[]; onChange: (blocks: Block[]) => void; searchPath: string[] }): JSX.Element {
+  const [charts, sources] = [useObjectChoices("chart"), useQuery<QualifiedName>(SOURCES).data?.rows ?? []];
   const list = useRef<HTMLDivElement>(null);
   /** The position that gets the focus after a change, and a selector within it. */
   const focus = useRef<[number, string] | null>(null);
@@ -74,10 +74,10 @@ export function BlockList({ value, onChange }: { value: Block[]; onChange: (bloc
           <Button variant="quiet" isSmall icon="trash" label={common.remove} onClick={() => change(value.toSpliced(n, 1), n)} />
         </>
       }>
-        {kind === "TEXT" && <TextAreaField label={t.blocks.TEXT} isLabelHidden hint={t.textHint} required={!rest} {...form.bind("text")} />}
+        {kind === "TEXT" && <TextAreaField label={t.blocks.TEXT} isLabelHidden hint={t.textHint} {...form.bind("text")} />}
         {kind === "ROW" && <ListField label={t.blocks.ROW} isLabelHidden hint={t.chartsHint} required={block.charts.length === 0} choices={charts} {...form.bind("charts")} />}
         {kind === "TABLE" && <TextField label={t.title} placeholder={words.optional} {...form.bind("text")} />}
-        {kind === "TABLE" && !rest && <TableFields {...form} sources={sources} />}
+        {kind === "TABLE" && !rest && <TableFields {...form} sources={sources} searchPath={searchPath} />}
         {rest && <div class="field"><span class="field-hint">{t.kept}</span><SqlCode sql={rest} /></div>}
       </Card>
     );
@@ -86,6 +86,7 @@ export function BlockList({ value, onChange }: { value: Block[]; onChange: (bloc
     <div class="stack reports-blocks" ref={list}>
       {value.map(renderBlock)}
       <div class="row" role="group" aria-label={t.addBlock}>
+        {value.length === 0 && <span class="muted">{t.addBlock}</span>}
         {Object.entries(t.blocks).map(([kind, label]) => <Button icon="plus" onClick={() => change([...value, createBlock(kind)], value.length)}>{label}</Button>)}
       </div>
     </div>

@@ -9,7 +9,7 @@ import { cutName } from "../../object/columns.ts";
 import { Card, NameField, SelectField, TextField, proposeName } from "../../ui/index.ts";
 import { useUnsaved } from "../../ui/unsaved.tsx";
 import { BlockList } from "./BlockList.tsx";
-import { type Block, createBlock, readBlocks, writeBlock } from "./blocks.ts";
+import { type Block, readBlocks, writeBlock } from "./blocks.ts";
 import { t } from "./messages.ts";
 import { Paper } from "./Preview.tsx";
 
@@ -33,10 +33,10 @@ function define({ title, page, orientation, blocks }: ReportDraft): Definition {
   return { clauses: {}, options: Object.fromEntries(options), body: `AS\n${blocks.map(writeBlock).join(",\n")}` };
 }
 
-export function ReportForm({ existing }: { existing?: [QualifiedName, PrintedDefinition] }): JSX.Element {
+export function ReportForm({ existing, searchPath = [] }: { existing?: [QualifiedName, PrintedDefinition]; searchPath?: string[] }): JSX.Element {
   const saved = existing ? readDraft(...existing) : null;
   const { draft, update, forget, notice } = useUnsaved(`report ${saved ? formatName(saved.name) : ""}`, saved, (): ReportDraft => (
-    { name: proposeName(), title: "", page: "", orientation: "", blocks: [createBlock("TEXT")] }
+    { name: proposeName(), title: "", page: "", orientation: "", blocks: [] }
   ));
   const { bind } = bindDraft(draft, update);
   const { name, blocks } = draft;
@@ -57,7 +57,7 @@ export function ReportForm({ existing }: { existing?: [QualifiedName, PrintedDef
           <SelectField label={t.orientation} options={[["", words.byDefault], ...Object.entries(t.orientations)]} {...bind("orientation")} />
         </div>
       </Card>
-      <BlockList {...bind("blocks")} />
+      <BlockList {...bind("blocks")} searchPath={searchPath} />
     </Editor>
   );
 }

@@ -1,6 +1,6 @@
 // The blocks of a report as its editor holds them. What the editor has no field for stays in `rest`, and is written back unchanged.
 
-import { quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
+import { type QualifiedName, quoteIdentifier, quoteLiteral, quoteName } from "../../api/quote.ts";
 import { tokenize } from "../../api/tokens.ts";
 import { splitList, splitOutside, unquote } from "../../automation/definition.ts";
 
@@ -27,6 +27,12 @@ export function createBlock(kind: string): Block {
   return { kind, text: "", charts: [], source: "", columns: [], groups: [], totals: [], order: [], limit: "", rest: "" };
 }
 
+/** A name without a schema is looked up in the report's own search path. */
+export function findSource(source: string, sources: QualifiedName[], searchPath: string[]): QualifiedName | undefined {
+  const candidates = [source, ...searchPath.map((schema) => `${quoteIdentifier(schema)}.${source}`)];
+  return candidates.map((name) => sources.find((each) => quoteName(each) === name)).find(Boolean);
+}
+
 function writeList(before: string, items: string[], after = ""): string {
   return items.length > 0 ? before + items.join(", ") + after : "";
 }
@@ -42,13 +48,13 @@ function writeTable({ source, columns, groups, totals, order, limit }: Block): s
 export function writeBlock(block: Block): string {
   const { kind, text, charts, source, rest } = block;
   const join = (...parts: string[]): string => [kind, ...parts].filter(Boolean).join(" ");
-  if (kind === "TEXT") return (text || rest) && join(quoteLiteral(text), rest);
+  if (kind === "TEXT") return join(quoteLiteral(text), rest);
   if (kind === "ROW") return charts.length > 0 ? join(writeList("(", charts, ")"), rest) : "";
   if (kind === "TABLE") return (rest || source) && join(text && quoteLiteral(text), rest || writeTable(block));
   return join(kind === "PAGE" ? "BREAK" : rest);
 }
 
-/** Quotes the names as the console does, since the server quotes more words and may print a query in its own way. */
+/** Quotes the names as the console does, since the server quotes more words. */
 function normalize(sql: string): string {
   return tokenize(sql).map(({ kind, text }) => (kind === "identifier" ? quoteIdentifier(unquote(text)) : text)).join("");
 }

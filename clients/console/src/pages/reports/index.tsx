@@ -25,7 +25,11 @@ export default function Reports({ route }: PageProps): JSX.Element {
   if (route.path[0] === "new") return <ReportForm />;
   const name = parseName(route.path.at(-1)!);
   if (route.path[0] === "edit") {
-    return <DefinitionLoader key={quoteName(name)} kind="report" name={name}>{(printed) => <ReportForm existing={[name, printed]} />}</DefinitionLoader>;
+    return (
+      <DefinitionLoader key={quoteName(name)} kind="report" name={name}>
+        {(printed, { searchPath }) => <ReportForm existing={[name, printed]} searchPath={searchPath} />}
+      </DefinitionLoader>
+    );
   }
   return <ReportPage key={quoteName(name)} name={name} route={route} />;
 }

@@ -19,12 +19,15 @@ export async function replaceRows(table: QualifiedName, load: (into: QualifiedNa
   await query(`CREATE TABLE ${staged} (${rows.map((column) => `${column.name} ${column.type}${column.default ? ` DEFAULT ${column.default}` : ""}`).join(", ")})`);
   try {
     const report = await load(stage);
-    // A wrong file, all of whose rows were skipped, must not empty the table.
-    if (report.rowCount === 0) return report;
+    const names = rows.map(({ name }) => name).join(", ");
     // DELETE would cascade into other tables, and spare the rows that a policy hides.
-    await execute(`TRUNCATE ${target}; INSERT INTO ${target} (${rows.map(({ name }) => name).join(", ")}) OVERRIDING SYSTEM VALUE SELECT * FROM ${staged}`);
+    const move = `TRUNCATE ${target}; INSERT INTO ${target} (${names}) OVERRIDING SYSTEM VALUE SELECT * FROM ${staged}; `;
+    // A wrong file, all of whose rows were skipped, must not empty the table.
+    await execute(`${report.rowCount > 0 ? move : ""}DROP TABLE ${staged}`);
     return report;
-  } finally {
-    await query(`DROP TABLE ${staged}`);
+  } catch (error) {
+    // The first error is the one to show.
+    await query(`DROP TABLE IF EXISTS ${staged}`).catch(() => null);
+    throw error;
   }
 }
