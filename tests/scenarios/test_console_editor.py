@@ -95,7 +95,7 @@ class EditorTest(ConsoleTest):
     def test_name_a_query_and_download_it_for_excel(self):
         page = self.open("sql")
         run(page, "SELECT '=华东' AS region, 1.5 AS amount")
-        click(page, "Rename this query")
+        click(page, "Change the title")
         page.keyboard.type("<b>Regions\n")
         click(page, "Download")
         with page.expect_download() as started:

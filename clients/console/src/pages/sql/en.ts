@@ -1,5 +1,5 @@
 export const en = {
-  queries: "Open queries", untitled: (number: number) => `Query ${number}`, newTab: "New query", rename: "Rename this query",
+  queries: "Open queries", untitled: (number: number) => `Query ${number}`, newTab: "New query", rename: "Change the title",
   closeTab: (title: string) => `Close ${title}`, closeTitle: "Close this query?",
   closeText: "Its transaction is still open or its statement still runs. Closing rolls it back.",
   editor: "SQL text", placeholder: "SELECT …", runAll: "Run all", stop: "Cancel query", running: "Running…",

@@ -1,7 +1,7 @@
 import type { en } from "./en.ts";
 
 export const zh: typeof en = {
-  queries: "已打开的查询", untitled: (number) => `查询 ${number}`, newTab: "新建查询", rename: "重命名此查询",
+  queries: "已打开的查询", untitled: (number) => `查询 ${number}`, newTab: "新建查询", rename: "修改标题",
   closeTab: (title) => `关闭${title}`, closeTitle: "关闭此查询？",
   closeText: "它的事务尚未结束，或语句仍在运行。关闭后将回滚。",
   editor: "SQL 文本", placeholder: "SELECT …", runAll: "全部运行", stop: "取消查询", running: "运行中…",
