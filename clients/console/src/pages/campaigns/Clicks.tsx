@@ -2,6 +2,7 @@
 
 import type { JSX } from "preact";
 import { useQuery } from "../../api/hooks.ts";
+import { words } from "../../automation/messages.ts";
 import { SLOW_POLL } from "../../automation/parts.tsx";
 import { formatNumber, formatPercent } from "../../i18n/format.ts";
 import { Card, DataTable, Loaded } from "../../ui/index.ts";
@@ -33,7 +34,7 @@ export function Clicks({ id, isCounting }: { id: number; isCounting: boolean }):
       <Loaded state={state}>
         {({ rows }) => (
           <DataTable label={t.clicks} rows={rows} columns={[
-            { title: t.link, render: ({ step, url }) => <span class="auto-name">{url ?? <strong>{t.anyLink}</strong>}<span class="muted">{step}</span></span> },
+            { title: t.link, render: ({ step, url }) => <span class="auto-name">{url ?? <strong>{t.anyLink}</strong>}<span class="muted">{words.confirm(t.step, step)}</span></span> },
             { title: t.people, isNumeric: true, render: (row) => formatNumber(row.people) },
             { title: t.clickRate, isNumeric: true, render: (row) => formatPercent(row.rate) },
           ]} />

@@ -45,20 +45,20 @@ export interface TestMailDialogProps {
 
 export function TestMailDialog({ name, unsaved, onClose }: TestMailDialogProps): JSX.Element {
   const { draft, bind } = useDraft({ address: loadStored(ADDRESS_KEY, ""), key: "" });
-  const [time, setTime] = useState<string>();
+  const [sent, setSent] = useState<{ statement: string; time: string }>();
   const campaign = `CAMPAIGN ${writeName(name)}`;
   const test = `EXECUTE ${campaign} WITH (test_to = ${quoteLiteral(draft.address)}${draft.key && `, entity_key = ${quoteLiteral(draft.key)}`})`;
   const statement = joinStatements([...(unsaved ? [writeCreate("campaign", name, unsaved), test, `DROP ${campaign}`] : [test]), "SELECT now()"]);
   return (
     <Dialog title={t.testMail} onClose={onClose}>
       <StatementForm statement={draft.address ? statement : null} submitLabel={t.send}
-        onDone={({ rows }) => { saveStored(ADDRESS_KEY, draft.address); setTime(String(rows[0].now)); }}>
+        onDone={({ rows }) => { saveStored(ADDRESS_KEY, draft.address); setSent({ statement, time: String(rows[0].now) }); }}>
         <p class="muted">{t.testNote}</p>
         <div class="field-row">
           <TextField label={t.recipient} type="email" autocomplete="email" required {...bind("address")} />
           <TextField label={t.testPerson} placeholder={t.firstMember} {...bind("key")} />
         </div>
-        <div role="status">{time && <Deliveries key={time} time={time} />}</div>
+        <div aria-live="polite">{sent?.statement === statement && <Deliveries key={sent.time} time={sent.time} />}</div>
       </StatementForm>
     </Dialog>
   );
