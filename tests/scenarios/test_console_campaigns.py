@@ -76,7 +76,9 @@ class Campaigns(CampaignsTest):
         expect(page.get_by_role("listitem", name="wait_1")).to_contain_text(re.compile("(Waiting|等待中) 1"))
         self.check_page(page, f"campaigns-sent.{language}.{theme}.{width}")
         mails = {to[0]: email.message_from_bytes(raw, policy=email.policy.default) for to, raw in receiver.mails}
-        texts = {to: (mail["Subject"], mail.get_body(["plain"]).get_content().strip()) for to, mail in mails.items()}
+        lines = {to: mail.get_body(["plain"]).get_content().splitlines() for to, mail in mails.items()}
+        self.assertRegex(lines["li@example.cn"][-1], f"^{'退订' if language == 'zh' else 'Unsubscribe'}: http")
+        texts = {to: (mail["Subject"], lines[to][0]) for to, mail in mails.items()}
         expected = {"li@example.cn": ("你好", "It's for 李雷"), "ann@example.com": ("你好", f"It's for {MARKUP}")}
         self.assertEqual((texts, len(receiver.mails)), (expected, 2))
         self.assertEqual(self.db.run("SELECT enrolled, sent FROM sys.campaigns"), "3|2")

@@ -4,10 +4,14 @@ Each number is compared with a query that uses none of the server's functions fo
 """
 
 import csv
+import email
+import email.policy
 import io
 import re
 
 from console import click
+from console_user import User
+from mocks import SmtpMock
 from playwright.sync_api import expect
 from test_console_explore import MARKUP, ExploreTest, build_path, choose, download, find_filter, read_chart, read_table
 
@@ -88,7 +92,13 @@ class JourneyTest(ExploreTest):
 
 
 class Funnels(JourneyTest):
-    def test_from_the_sample_shop_to_a_campaign_for_those_who_left_at_the_cart(self):
+    @classmethod
+    def settings(cls):
+        return {"outbound_allow": "127.0.0.0/8", "public_url": "http://localhost"}
+
+    def test_from_the_sample_shop_to_a_test_mail_for_those_who_left_at_the_cart(self):
+        receiver = SmtpMock()
+        self.addCleanup(receiver.close)
         self.db.run("CALL sys.install_pack('ecommerce', schema => 'shop', history => '2 days', rate => 0.5)")
         self.db.run("DROP SCHEDULE shop.generator")
         page = self.open("explore")
@@ -96,21 +106,40 @@ class Funnels(JourneyTest):
         click(page, "Funnel", "tab")
         choose(page, "Add a step", "buy")
         choose(page, "Completed within", "1 hour")
-        choose(page, "Break down by", "city")
-        choose(page, "Values to keep", "All values of city")
+        choose(page, "Break down by", "device")
+        choose(page, "Values to keep", "All values of device")
         steps = ["view", "click", "cart", "buy"]
-        shop = {"events": "shop.activity", "event": "kind", "by": "city", "within": "1 hour"}
+        shop = {"events": "shop.activity", "event": "kind", "by": "device", "within": "1 hour"}
         click(page, "Table", "tab")
-        self.assert_counts(page, write_funnel(steps, True, **shop) + " LIMIT 25", 3)
+        self.assert_counts(page, write_funnel(steps, True, **shop), 3)
         click(page, "Chart", "tab")
-        page.locator('figure [data-x="3: cart"][data-facet="Chicago"]').click()
-        levels = f"SELECT user_id FROM {write_levels(steps, **shop)} WHERE part = 'Chicago'"
+        page.locator('figure [data-x="3: cart"][data-facet="phone"]').click()
+        levels = f"SELECT user_id FROM {write_levels(steps, **shop)} WHERE part = 'phone'"
         self.assert_people(page, f"{levels} AND level >= 3")
         choose(page, "Who", "Those who left at this step")
         expect(page.get_by_text("No foreign key")).to_have_count(0)
         self.create_segment(page, "left_at_cart", f"{levels} AND level = 3")
         click(page, "Start a campaign", "link")
         expect(page.get_by_role("combobox", name="Segment", exact=True)).to_have_value("left_at_cart")
+
+        user = User(page, "en")
+        user.fill({"Name": "come_back", "Template": "shop.cart_reminder"})
+        user.click("New channel")
+        mail_server = {"Mail server": "127.0.0.1", "Port": str(receiver.port), "Encryption": "none"}
+        user.submit({"Name": "mail", "Sender": "shop@example.com", **mail_server})
+        user.click("Test mail")
+        user.fill({"To": "me@example.com"}, user.dialog)
+        user.click("Send")
+        expect(user.find("table", "Test mail")).to_contain_text("Delivered")
+        [(recipients, raw)] = receiver.mails
+        mail = email.message_from_bytes(raw, policy=email.policy.default)
+        self.assertEqual((recipients, mail["Subject"]), (["me@example.com"], "[Test] Your cart is waiting"))
+        name = self.db.run(f"SELECT name FROM shop.users WHERE id IN ({levels} AND level = 3) ORDER BY id LIMIT 1")
+        self.assertIn(f"Hello {name}, the items", mail.get_body(["plain"]).get_content())
+        user.close_dialog()
+        user.click("Create")
+        expect(page.get_by_role("heading", name="come_back")).to_be_visible()
+        self.assertEqual(self.db.run("SELECT segment FROM sys.campaigns WHERE name = 'come_back'"), "left_at_cart")
 
     def test_by_device_and_a_segment_of_those_who_left(self):
         self.db.run(ENTITY)
