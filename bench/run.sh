@@ -19,7 +19,7 @@ tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
 sources) packages+=(confluent-kafka) ;;
 web | funnel | documents | logs) packages+=(chdb) ;;
-console) packages+=(playwright) ;;
+console | explore) packages+=(playwright) ;;
 # The last kaleido that brings its own browser.
 chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
 '')
@@ -69,6 +69,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'live    a live dashboard with 200 viewers: from a commit to the picture, and drawings for each commit'
     echo 'report  a PDF of 20 pages, and the time and memory of a workbook of a million rows'
     echo 'console the console in Chromium: the sample shop, a long result and a cancel; and installing each pack'
+    echo 'explore from a change in the Explore page to its chart on ten million rows, beside DuckDB'
     echo 'chart   lines as PNG and SVG, and a dashboard, beside matplotlib, vl-convert and plotly'
     exit
     ;;

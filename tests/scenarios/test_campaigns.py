@@ -353,8 +353,9 @@ class Sending(CampaignTest):
         mails = {tuple(to): email.message_from_bytes(data, policy=email.policy.default) for to, data in smtp.mails}
         self.assertEqual(sorted(mails), [("c1@x.example",), ("c2@x.example",)])
         chinese, english = (mails[to] for to in sorted(mails))
-        self.assertEqual((chinese["Subject"], chinese.get_content_type()), ("你好", "text/html"))
-        self.assertIn("<p>&lt;b&gt;李雷&lt;", chinese.get_content())
+        self.assertEqual((chinese["Subject"], chinese.get_content_type()), ("你好", "multipart/alternative"))
+        self.assertIn("<p>&lt;b&gt;李雷&lt;", chinese.get_body("html").get_content())
+        self.assertIn("<b>李雷</b>", chinese.get_body("plain").get_content())
         self.assertEqual((english["Bcc"], english["List-Unsubscribe-Post"]), (None, "List-Unsubscribe=One-Click"))
         self.assertIn(english["List-Unsubscribe"].strip("<>"), english.get_content())
         self.assertEqual([json.loads(request.body)["to"] for request in gateway.requests["sms"]], ["+86 138"])

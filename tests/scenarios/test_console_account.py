@@ -273,13 +273,15 @@ class SingleSignOnTest(SecuredTest):
         expect(find_rows(page, "Sessions")).to_have_text([re.compile("This session")])
         self.assertEqual(self.db.run("SELECT count(*) FROM sys.sessions WHERE subject = 'lin'"), "1")
 
-    def test_claims_leave_nothing_to_change(self):
+    def test_a_user_with_claims_ends_another_session(self):
         for _ in range(2):
             page = self.open("account?sso=corp", scheme="https")
             self.log_in_at_provider(page)
         expect(find_rows(page, "Sessions")).to_have_count(2)
-        expect(page.get_by_role("heading", level=2)).to_have_text(["Sessions"])
-        expect(page.get_by_role("main").get_by_role("button")).to_have_count(0)
+        expect(page.get_by_role("heading", level=2)).to_have_text(["Sessions", "Shared links"])
+        click(page, "End all others")
+        confirm(page, "End")
+        expect(find_rows(page, "Sessions")).to_have_text([re.compile("This session")])
 
     def test_looks(self):
         for language, theme, width in ("en", "light", 1440), ("zh", "dark", 390):

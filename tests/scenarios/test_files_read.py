@@ -512,6 +512,29 @@ class Upload(FileTest):
             (200, {"rows": 1}),
         )
 
+    def test_an_upload_replaces_all_rows_or_none(self):
+        self.assertEqual(self.upload("r", "id\n1\n2\n", query="create&replace"), (200, {"rows": 2}))
+        self.assertEqual(self.upload("r", "{}", "json", "replace")[1]["error"]["code"], "22P04")
+        self.db.run("ALTER TABLE r ADD PRIMARY KEY (id)")
+        self.assertEqual(self.upload("r", "id\n2\n3\n", query="replace"), (200, {"rows": 2}))
+        for data, query, code in [
+            ("id\n4\nx\n", "", "22P02"),
+            ("id\n4\n4\n", "", "23505"),
+            ("id\nx\n", "on_error=ignore", "22P04"),
+        ]:
+            self.assertEqual(self.upload("r", data, query=f"replace&{query}")[1]["error"]["code"], code)
+        self.db.run("CREATE ROLE writer; GRANT INSERT ON r TO writer; CREATE ROLE keeper; GRANT ALL ON r TO keeper")
+        for name, role, scope, status in (
+            ("a", "writer", "write", 403),
+            ("b", "keeper", "ingest", 403),
+            ("c", "keeper", "write", 200),
+        ):
+            self.assertEqual(self.db.run("SELECT id FROM r ORDER BY 1"), "2\n3")
+            [(_, key)] = self.db.rows(f"CREATE API KEY {name} FOR ROLE {role} WITH (scope = '{scope}')")
+            path, headers = f"/api/v1/tables/{self.tenant}/r?format=csv&replace", {"Authorization": f"Bearer {key}"}
+            self.assertEqual(self.server.http(path, "PUT", b"id\n9\n", headers=headers)[0], status)
+        self.assertEqual(self.db.run("TABLE r"), "9")
+
     def test_declared_types(self):
         self.db.run("CREATE TABLE d (n int, day date, code text, tags text[])")
         status, answer = self.upload("d", "n,day,code\n12.0,01/02/2024,1.10\n")

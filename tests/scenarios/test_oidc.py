@@ -358,6 +358,27 @@ class Providers(ServerTest):
         ):
             self.assertRegex(user.error(sql), "^42501", sql)
 
+    def test_a_user_with_claims_ends_only_their_own_sessions_and_links(self):
+        provider = self.create_fake()
+        self.db.run("CREATE CHART one AS SELECT 1 AS n; GRANT SELECT ON CHART one TO analyst")
+        users = {}
+        for name in "ann", "bob":
+            self.log_in(provider, sub=name, region=name)
+            # A link ends with the token, and one that lasts under an hour is not listed.
+            token = provider.issue(sub=name, region=name, exp=int(time.time()) + 7200)
+            users[name] = connect_by_token(self.server, self.tenant, token)
+            self.addCleanup(users[name].close)
+        sessions = dict(self.db.rows("SELECT subject, id FROM sys.sessions"))
+        urls = {name: user.run("SELECT chart_url('one')") for name, user in users.items()}
+        ann = users["ann"]
+        self.assertRegex(ann.error(f"DROP SESSION '{sessions['bob']}'"), "^42704")
+        self.assertRegex(ann.error("DROP SESSIONS FOR ROLE analyst"), "^42501")
+        self.assertRegex(ann.error(f"CALL sys.revoke_link('{urls['bob']}')"), "^42501")
+        ann.run(f"DROP SESSION '{sessions['ann']}'")
+        ann.run(f"CALL sys.revoke_link('{ann.run('SELECT link_id FROM sys.shared_links')}')")
+        self.assertEqual(self.db.run("SELECT subject FROM sys.sessions"), "bob")
+        self.assertEqual([self.browser.get(url).status for url in urls.values()], [401, 200])
+
     def test_the_role_s_network_policy_applies(self):
         provider = self.create_fake()
         self.db.run("CREATE NETWORK POLICY p DENY ('127.0.0.1'); ALTER ROLE analyst SET network_policy = p")

@@ -2,6 +2,7 @@
 
 mod auth;
 mod chart;
+mod click;
 mod dashboard;
 mod endpoints;
 mod health;
@@ -10,6 +11,7 @@ mod metrics;
 mod oidc;
 mod openapi;
 mod page;
+mod password;
 mod plain;
 mod query;
 mod report;

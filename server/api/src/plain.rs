@@ -8,7 +8,7 @@ use sightline_server_http::schema::{array, integer, open_object, string};
 use sightline_server_http::{cookie, upload};
 
 use crate::metrics::serve_metrics;
-use crate::{auth, chart, health, oidc, report, unsubscribe};
+use crate::{auth, chart, click, health, oidc, password, report, unsubscribe};
 
 const TEXT: &str = "text/plain";
 
@@ -40,7 +40,7 @@ pub(crate) fn routes() -> Vec<Route> {
         report::route(),
     ];
     routes.extend(auth::routes().into_iter().chain(list_browser_routes()).map(|route| route.tag("Authentication")));
-    routes.extend(unsubscribe::list_routes());
+    routes.extend(unsubscribe::list_routes().into_iter().chain(password::list_routes()).chain([click::route()]));
     routes.extend(list_operation_routes().map(|route| route.tag("Operations").public()));
     routes
 }

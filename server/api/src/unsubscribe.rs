@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use axum::http::{HeaderMap, Method, StatusCode, header};
-use axum::response::{IntoResponse, Response};
-use sightline_campaigns::unsubscribe::Subscription;
+use axum::http::{HeaderMap, Method, StatusCode};
+use axum::response::Response;
+use sightline_campaigns::unsubscribe::{SAMPLE_TOKEN, Subscription};
 use sightline_channels::subscribers::leave::DeliveryLink;
 use sightline_server_http::caller::find_open;
 use sightline_server_http::route::Route;
@@ -14,10 +14,9 @@ use sightline_server_http::router::Shared;
 use sightline_server_http::schema::string;
 use sightline_storage::error::{Result, SqlState};
 
-use crate::message::{prefers_chinese, write_page};
+use crate::message::{describe_invalid_link, prefers_chinese, respond_with_page, write_page};
 
 const PATH: &str = "/unsubscribe/{tenant}/{token}";
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'";
 
 pub(crate) fn list_routes() -> [Route; 2] {
     let routes = [
@@ -35,6 +34,7 @@ pub(crate) fn list_routes() -> [Route; 2] {
 enum Page {
     Question,
     Done,
+    Sample,
     Invalid,
     Unavailable,
 }
@@ -47,6 +47,9 @@ async fn serve_link(
 ) -> Response {
     let mut is_chinese = prefers_chinese(&headers);
     let page: Result<Page> = Box::pin(async {
+        if token == SAMPLE_TOKEN {
+            return Ok(Page::Sample);
+        }
         let (database, _) = find_open(&shared)?;
         if let Some(link) = DeliveryLink::open(database, &tenant, &token) {
             let is_confirmed = method == Method::POST;
@@ -76,23 +79,19 @@ fn render_page(page: Page, is_chinese: bool) -> Response {
         (Page::Question, true) => ("退订", "您确定不再接收此类消息吗？"),
         (Page::Done, false) => ("You are unsubscribed", "You will not receive these messages any more."),
         (Page::Done, true) => ("已退订", "您将不再收到此类消息。"),
-        (Page::Invalid, false) => ("This link is not valid", "Check that you have copied the whole link."),
-        (Page::Invalid, true) => ("链接无效", "请检查链接是否完整。"),
+        (Page::Sample, false) => {
+            ("This was a test message", "In a real message, this link unsubscribes its recipient.")
+        }
+        (Page::Sample, true) => ("这是一封测试消息", "在正式消息中，收件人可通过此链接退订。"),
+        (Page::Invalid, _) => describe_invalid_link(is_chinese),
         (Page::Unavailable, false) => ("Something went wrong", "You are not unsubscribed yet. Please try again later."),
         (Page::Unavailable, true) => ("出错了", "退订尚未完成，请稍后重试。"),
     };
     let (status, form) = match page {
         Page::Question => (StatusCode::OK, format!("<form method=\"post\"><button>{title}</button></form>")),
-        Page::Done => (StatusCode::OK, String::new()),
+        Page::Done | Page::Sample => (StatusCode::OK, String::new()),
         Page::Invalid => (StatusCode::NOT_FOUND, String::new()),
         Page::Unavailable => (StatusCode::SERVICE_UNAVAILABLE, String::new()),
     };
-    let html = write_page(title, text, &form, is_chinese);
-    let headers = [
-        (header::CONTENT_TYPE, "text/html; charset=utf-8"),
-        (header::CONTENT_SECURITY_POLICY, POLICY),
-        (header::CACHE_CONTROL, "no-store"),
-        (header::REFERRER_POLICY, "same-origin"),
-    ];
-    (status, headers, html).into_response()
+    respond_with_page(status, write_page(title, text, &form, is_chinese))
 }

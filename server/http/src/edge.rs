@@ -106,7 +106,9 @@ impl Edge {
         }
         request.headers_mut().insert(CLIENT_SCHEME, HeaderValue::from_static(if secure { "https" } else { "http" }));
         // The signature is the only credential of such a request, and it is meant for other sites.
-        if is_signed_address(request) || request.uri().path().starts_with("/unsubscribe/") {
+        let is_link =
+            ["/unsubscribe/", "/click/", "/password/"].iter().any(|start| request.uri().path().starts_with(start));
+        if is_signed_address(request) || is_link {
             return Ok(());
         }
         self.check_origin(request.headers(), secure)?;

@@ -174,6 +174,7 @@ pub fn describe(route: Route) -> Route {
         .describe("All rows are stored, or none. Other query parameters are options of the format's read function.")
         .query("format", choice(&["csv", "ndjson", "json", "parquet", "avro", "xlsx"]), "Overrides the content type.")
         .query("create", boolean(), "Creates the table if it does not exist.")
+        .query("replace", boolean(), "Removes the table's rows in the same commit, as TRUNCATE does.")
         .query("on_error", choice(&["stop", "ignore"]), "With ignore, rows with invalid values are skipped.")
         .query("reject_table", string(), "Skips rows with invalid values, and stores them in this table.")
         .query("ignore_unknown_columns", boolean(), "Skips the columns that the table lacks.");

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use lettre::Address;
-use lettre::message::header::{ContentTransferEncoding, ContentType};
+use lettre::message::header::{ContentTransferEncoding, ContentType, HeaderName, HeaderValue};
 use lettre::message::{Attachment, Body, Mailbox, MultiPart, SinglePart};
 use serde_json::json;
 use sightline_channels::outbox::Blame;
@@ -13,8 +13,9 @@ use sightline_sql::watch::secret::Endpoint;
 use sightline_sql::watch::template::{Message, render};
 
 use super::guard::Guard;
+use super::plain_text::write_plain_text;
 use super::smtp::Connection;
-use super::{fail_permanently, shown};
+use super::{dkim, fail_permanently, shown};
 
 /// Around a message that is no HTML itself.
 const PAGE: &str = include_str!("mail.html");
@@ -31,8 +32,9 @@ pub(super) async fn send(guard: &Guard, delivery: &Delivery) -> Result<Option<u1
     };
     let reply_to = channel.object.option("reply_to").map(|_| parse_mailboxes(channel, "reply_to")).transpose();
     let reply_to = reply_to.map_err(Failure::blame_channel)?.and_then(|mut all| all.pop());
-    let mail = compose(sender, reply_to, &recipients, &delivery.message, &delivery.files)?.formatted();
-    let mail = [write_unsubscribe_headers(&delivery.message).into_bytes(), mail].concat();
+    let text = convert_html(&delivery.message).await;
+    let mail = compose(sender, reply_to, &recipients, &delivery.message, text, &delivery.files)?;
+    let mail = dkim::sign(delivery, sender.email.domain(), mail).await?.formatted();
     let mut seen = HashSet::new();
     let addresses = recipients.into_iter().map(|to| to.email).filter(|to| seen.insert(to.clone())).collect::<Vec<_>>();
     let is_pending = |to: &&Address| !delivery.recipients.lock().is_finished(to.as_ref());
@@ -53,9 +55,20 @@ pub(super) async fn send(guard: &Guard, delivery: &Delivery) -> Result<Option<u1
 }
 
 /// The headers of RFC 8058. lettre would encode a URL that is too long to fold, and mail programs would not recognise it.
-fn write_unsubscribe_headers(message: &Message) -> String {
-    let write = |url| format!("List-Unsubscribe: <{url}>\r\nList-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n");
-    message.fields["unsubscribe_url"].as_str().map(write).unwrap_or_default()
+fn list_unsubscribe_headers(message: &Message) -> Vec<HeaderValue> {
+    let is_address = |url: &&str| url.starts_with("http") && url.bytes().all(|byte| byte.is_ascii_graphic());
+    let Some(url) = message.fields["unsubscribe_url"].as_str().filter(is_address) else { return Vec::new() };
+    let headers =
+        [("List-Unsubscribe", format!("<{url}>")), ("List-Unsubscribe-Post", "List-Unsubscribe=One-Click".to_string())];
+    Vec::from(headers.map(|(name, value)| {
+        HeaderValue::dangerous_new_pre_encoded(HeaderName::new_from_ascii_str(name), value.clone(), value)
+    }))
+}
+
+/// The text part for a campaign's mail in HTML. If it cannot be made, the mail goes without one.
+async fn convert_html(message: &Message) -> Option<String> {
+    let html = (message.fields["kind"] == "campaign" && message.format == "html").then(|| message.body.clone())?;
+    tokio::task::spawn_blocking(move || write_plain_text(&html)).await.ok()?
 }
 
 fn parse_mailboxes(channel: &Endpoint, option: &str) -> Result<Vec<Mailbox>, Failure> {
@@ -69,6 +82,7 @@ fn compose(
     reply_to: Option<Mailbox>,
     recipients: &[Mailbox],
     message: &Message,
+    text_of_html: Option<String>,
     files: &[MailFile],
 ) -> Result<lettre::Message, Failure> {
     // Mail providers distrust another domain than the sender's. Programs may rely on the ids of alerts, which therefore stay.
@@ -79,6 +93,7 @@ fn compose(
         .subject(&message.subject)
         .message_id(Some(format!("<{}@{domain}>", message.id)));
     let mail = reply_to.into_iter().fold(mail, lettre::message::MessageBuilder::reply_to);
+    let mail = list_unsubscribe_headers(message).into_iter().fold(mail, lettre::message::MessageBuilder::raw_header);
     // Both at once: the builder would otherwise parse its own headers again, and fail on some names.
     let envelope = lettre::address::Envelope::new(
         Some(sender.email.clone()),
@@ -92,6 +107,9 @@ fn compose(
     // The page around an alert does not suit a mail to a customer.
     if message.fields["kind"] == "campaign" {
         let body = message.body.clone();
+        if let Some(text) = text_of_html {
+            return mail.multipart(MultiPart::alternative_plain_html(text, body)).map_err(fail_permanently);
+        }
         let part = if message.format == "html" { SinglePart::html(body) } else { SinglePart::plain(body) };
         return mail.singlepart(part).map_err(fail_permanently);
     }

@@ -2,9 +2,11 @@
 //! All go through the `guard`.
 
 mod collector;
+mod dkim;
 mod guard;
 mod mail;
 mod oidc;
+mod plain_text;
 mod probe;
 mod rejection;
 mod response;

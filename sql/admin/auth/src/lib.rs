@@ -8,6 +8,7 @@ pub mod keys;
 pub mod metrics;
 pub mod network;
 pub mod oidc;
+pub mod password_link;
 mod realm;
 pub mod registration;
 pub mod revocation;
@@ -26,6 +27,8 @@ pub fn register(registry: &mut Registry) {
     credentials::register(registry);
     sightline_system::functions::declare_in_sys(registry, Exposure::Nothing, delegated::FUNCTIONS);
     registry.add(delegated::DESCRIPTIONS);
+    sightline_system::functions::declare_in_sys(registry, Exposure::Nothing, password_link::FUNCTIONS);
+    registry.add(password_link::DESCRIPTIONS);
     registry.add(StoredKind::of::<keys::restored::Route>());
     registry.add(StoredKind::of::<tokens::StoredKey>());
     metrics::register(registry);

@@ -65,7 +65,7 @@ fn check_name(name: &str) -> Result<()> {
     Ok(())
 }
 
-async fn derive_verifier(password: Secret) -> Result<Secret> {
+pub(crate) async fn derive_verifier(password: Secret) -> Result<Secret> {
     // A verifier would be stored as it is, with an iteration count of the stranger's choice.
     if password.reveal().chars().count() < PASSWORD_CHARS_MIN || Verifier::parse(password.reveal()).is_some() {
         let message = format!("a password has at least {PASSWORD_CHARS_MIN} characters, and is not a SCRAM verifier");

@@ -21,7 +21,7 @@ use sightline_types::ids::ObjectId;
 use crate::mentions::Mentions;
 
 /// The fields of a queued notification that can hold users' data, apart from its instances.
-const NOTIFICATION_FIELDS: [&str; 5] = ["annotations", "figure", "group", "message", "subject"];
+const NOTIFICATION_FIELDS: [&str; 6] = ["sample", "annotations", "figure", "group", "message", "subject"];
 /// Replaces a text that cannot be absent.
 const REMOVED: &str = "removed by ERASE";
 

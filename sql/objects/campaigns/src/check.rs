@@ -19,9 +19,11 @@ use sightline_syntax::parser::{self, Body};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast::TableObject;
+use url::Url;
 
 use crate::batch::send::check_template;
 use crate::campaign::{Campaign, Segment, list_contact_kinds, parse_length, parse_rate};
+use crate::clicks::COUNT_CLICKS;
 use crate::flow::Flow;
 use crate::scope::{Output, ROW_ID, replace_calls, write_condition, write_expression, write_query};
 use crate::unsubscribe::find_public_url;
@@ -236,11 +238,23 @@ pub(crate) fn warn_without_link(session: &mut Session, campaign: &Campaign) -> R
             has_mail |= Object::by_oid(&ctx.snapshot.catalog, channel.oid)?.of_type() == "email";
         }
     }
-    if has_mail && find_public_url(&ctx.database).is_none() {
-        let warning = Notice::warning(SqlState::new("01000"), "mails cannot have an unsubscribe link".to_string());
-        session.notice(Notice { hint: Some("Set public_url with ALTER SYSTEM.".to_string()), ..warning });
-    }
+    let problem = match find_public_url(&ctx.database) {
+        _ if !has_mail => return Ok(()),
+        None if campaign.object.says(COUNT_CLICKS, "true") => {
+            "mails cannot have an unsubscribe link, and their clicks cannot be counted"
+        }
+        None => "mails cannot have an unsubscribe link",
+        Some(url) if url.scheme() == "https" || is_loopback(&url) => return Ok(()),
+        Some(_) => "mail providers offer their unsubscribe button only if public_url begins with https",
+    };
+    let warning = Notice::warning(SqlState::new("01000"), problem.to_string());
+    session.notice(Notice { hint: Some("Set public_url with ALTER SYSTEM.".to_string()), ..warning });
     Ok(())
+}
+
+/// Such an address is only for trying things out.
+fn is_loopback(url: &Url) -> bool {
+    matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"))
 }
 
 fn check_statements(session: &mut Session, campaign: &Campaign, text: &str) -> Result<()> {

@@ -90,7 +90,7 @@ pub(crate) fn execute_options(
             ("retry", _) => {
                 return Err(invalid(key, &value).hint("It takes dead, unknown, template, all or an action_id."));
             }
-            _ => return Err(unknown(key, &["confirm", "retry"])),
+            _ => return Err(unknown(key, &["confirm", "retry", "test_to"])),
         };
         starts_run &= key != "retry";
         requests.extend(names.into_iter().map(|name| (name.clone(), records.put(&name, &ctx.now_us))));

@@ -16,7 +16,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
-use sightline_channels::outbox::{Blame, Delivery, Failure, update_channel_status};
+use sightline_channels::outbox::{Blame, Delivery, Failure, address_channel, update_channel_status};
 use sightline_channels::secret::Endpoint;
 use sightline_channels::template;
 use sightline_context::database::Database;
@@ -30,11 +30,11 @@ use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
-use sightline_syntax::parser::object::OptionValue;
 use sightline_types::error::Result;
 use sightline_types::ids::{ObjectId, TenantId};
 
 use crate::campaign::{Campaign, list_contact_kinds, parse_rate};
+use crate::clicks::{COUNT_CLICKS, redirect_links};
 use crate::consent::list_permitted;
 use crate::hold::Hold;
 use crate::queue::{Content, FailedAttempt, Message, Outcome};
@@ -286,17 +286,14 @@ impl Sender {
 
     fn build_delivery(&self, snapshot: &TenantSnapshot, campaign: &Campaign, message: &Message) -> Result<Delivery> {
         let (mut channel, content) = (Object::by_oid(&snapshot.catalog, message.channel)?, &message.content);
-        // The channel's own recipients and payload must not apply to a message for one entity.
-        channel.clauses.options.retain(|(key, _)| key != "recipients" && key != "payload");
-        if let Some(to) = content.to.clone().filter(|_| !list_contact_kinds(channel.of_type()).is_empty()) {
-            channel.clauses.options.push(("recipients".to_string(), OptionValue::Text(to)));
-        }
+        let to = content.to.as_ref().filter(|_| !list_contact_kinds(channel.of_type()).is_empty());
+        address_channel(&mut channel, to);
         // Personal data stays out of the server's log.
         let (subject, body) = match channel.of_type() {
             "log" => (format!("campaign {}, step {}", campaign.def().name, message.step), String::new()),
             _ => (content.subject.clone(), content.body.clone()),
         };
-        let rendered = template::Message {
+        let mut rendered = template::Message {
             id: message.id.clone(),
             subject,
             text: body.clone(),
@@ -305,6 +302,9 @@ impl Sender {
             fields: message.build_fields(&tenant_name(&self.database, self.tenant), &campaign.def().name),
             ..template::Message::default()
         };
+        if channel.of_type() == "email" && campaign.object.says(COUNT_CLICKS, "true") {
+            redirect_links(&self.database, snapshot, campaign, message, &mut rendered)?;
+        }
         let channel = Endpoint::open(&self.database.options.secret_key, snapshot, channel)?;
         Ok(Delivery::new(channel, rendered, self.tenure.clone(), self.tenant))
     }

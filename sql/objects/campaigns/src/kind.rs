@@ -21,7 +21,7 @@ use sightline_segments::entity::has_same_keys;
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
-use sightline_storage::cluster::CONSOLE_LEVEL;
+use sightline_storage::cluster::{CONSOLE_LEVEL, DELIVERIES_LEVEL};
 use sightline_storage::command::Op;
 use sightline_storage::records::RecordKey;
 use sightline_syntax::parser::object::campaign::Entry;
@@ -33,8 +33,10 @@ use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType::{self, BigInt, Text};
 
 use crate::campaign::Campaign;
-use crate::tables::{ACTIONS, ENROLMENTS};
-use crate::{check, control, dry_run};
+use crate::clicks::COUNT_CLICKS;
+use crate::tables::{ACTIONS, CLICKS, ENROLMENTS};
+use crate::unsubscribe::FOOTER;
+use crate::{check, control, dry_run, test_message};
 
 const OPTIONS: &[OptionSpec] = &[
     POLICIES,
@@ -48,9 +50,11 @@ const OPTIONS: &[OptionSpec] = &[
     ("dead_letter_after", Takes::Count(1000), Omitted::Is("10")),
     ("check_interval", Takes::Duration, Omitted::Is("1 minute")),
     ("concurrency", Takes::Count(64), Omitted::Is("8")),
+    (COUNT_CLICKS, SWITCH, Omitted::Is("false")),
+    (FOOTER, SWITCH, Omitted::Unset),
 ];
 
-static HIDDEN_TABLES: [&HiddenTable; 2] = [&ENROLMENTS, &ACTIONS];
+static HIDDEN_TABLES: [&HiddenTable; 3] = [&ENROLMENTS, &ACTIONS, &CLICKS];
 
 /// The name of its state in a dump.
 const DUMPED_STATE: &str = "campaign";
@@ -82,8 +86,9 @@ impl ObjectHandler for CampaignHandler {
         Campaign::new(&ctx.snapshot.catalog, object.clone()).map(drop)
     }
 
-    fn find_feature_level(&self, _: &Object) -> u32 {
-        CONSOLE_LEVEL
+    fn find_feature_level(&self, campaign: &Object) -> u32 {
+        let is_newer = campaign.clauses.options.iter().any(|(key, _)| key == COUNT_CLICKS || key == FOOTER);
+        if is_newer { DELIVERIES_LEVEL } else { CONSOLE_LEVEL }
     }
 
     fn export_state(&self, ctx: &QueryContext, campaign: &Object) -> Result<DumpedState> {
@@ -172,6 +177,13 @@ fn mark_restored(ctx: &QueryContext, def: &ObjectDef) -> Op {
 async fn run_statement(session: &mut Session, statement: &ObjectStatement) -> Result<Answer> {
     let ctx = session.context()?;
     match &statement.verb {
+        Verb::Execute { name, options }
+            if options.iter().any(|(key, _)| test_message::OPTIONS.contains(&key.as_str())) =>
+        {
+            let campaign = load_usable(&ctx, statement.kind, name)?;
+            Box::pin(test_message::queue_messages(session, &campaign, options)).await?;
+            return_rows(statement, vec![vec![Value::Null]])
+        }
         Verb::Execute { name, options } => {
             let campaign = load_usable(&ctx, statement.kind, name)?;
             let allowed = authorize(&ctx.identity, Action::UseObject(&campaign.def))?;

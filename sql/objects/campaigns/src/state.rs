@@ -4,6 +4,7 @@
 //! a tick.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,7 @@ use sightline_storage::records::{Record, RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::ObjectId;
+use sightline_types::object_kind::ObjectKind;
 
 use crate::rows::{Enrolment, SENT};
 
@@ -193,4 +195,10 @@ impl Counts {
         }
         enrolment.cursors.iter().for_each(|cursor| self.steps.add(&cursor.step, WAITING, times));
     }
+}
+
+/// The campaign that a link in a message means. Its uid stays the same through a restore.
+pub(crate) fn find_by_uid<'a>(snapshot: &'a TenantSnapshot, uid: &str) -> Option<&'a Arc<ObjectDef>> {
+    let mut campaigns = snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Campaign);
+    campaigns.find(|def| Records(snapshot, def.id).load_state().is_ok_and(|state| state.uid == uid))
 }

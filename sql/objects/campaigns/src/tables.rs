@@ -47,3 +47,16 @@ pub static ACTIONS: HiddenTable = HiddenTable::of_records(
         ("error", Text),
     ],
 );
+
+/// Created by the first click.
+pub(crate) static CLICKS: HiddenTable = HiddenTable::of_records(
+    "clicks",
+    &[
+        ("action_id", Text),
+        ("entity_key", Text),
+        ("enrolment_no", BigInt),
+        ("step", Text),
+        ("url", Text),
+        ("clicked_at", TimestampTz),
+    ],
+);

@@ -19,12 +19,19 @@ use url::Url;
 
 use crate::campaign::Campaign;
 use crate::consent::{ConsentEntry, append_consents, read_consents};
-use crate::state::Records;
+use crate::queue::Content;
+use crate::state::find_by_uid;
 use crate::suppression::{Suppression, UNSUBSCRIBE, append_suppressions, read_standings};
 use crate::tick::open_session;
 
 /// No other sealed value opens as a link.
 const SEAL_PURPOSE: &[u8] = b"unsubscribe link";
+
+/// Stands for the token in a dry run and a test message.
+pub const SAMPLE_TOKEN: &str = "sample";
+
+/// The option that says whether a mail without a link gets one.
+pub(crate) const FOOTER: &str = "unsubscribe_footer";
 
 /// What a link stands for. Links outlive releases, so every encoding must stay readable.
 #[derive(Debug)]
@@ -59,7 +66,7 @@ impl Link {
         let base = find_public_url(&ctx.database);
         base.map_or_else(
             || "(public_url is not set)".to_string(),
-            |base| join_url(base, &ctx.identity.tenant_name, "sample"),
+            |base| join_url(base, &ctx.identity.tenant_name, SAMPLE_TOKEN),
         )
     }
 
@@ -78,9 +85,46 @@ impl Link {
                 return entity.cloned();
             }
         }
-        let mut campaigns = catalog.objects.values().filter(|def| def.kind == ObjectKind::Campaign);
-        let def = campaigns.find(|def| Records(snapshot, def.id).load_state().is_ok_and(|s| s.uid == self.campaign))?;
-        Some(Campaign::load(catalog, def.id).ok()?.entity.object.def)
+        Some(Campaign::load(catalog, find_by_uid(snapshot, &self.campaign)?.id).ok()?.entity.object.def)
+    }
+}
+
+pub(crate) fn wants_footer(campaign: &Campaign) -> bool {
+    campaign.object.option(FOOTER).map_or(campaign.purpose() == "marketing", |value| value.eq_ignore_ascii_case("true"))
+}
+
+/// Ends the body of a mail with its unsubscribe link, unless it has the link already.
+pub(crate) fn append_footer(content: &mut Content, is_chinese: bool) {
+    let Some(url) = content.unsubscribe_url.as_ref().filter(|url| Url::parse(url).is_ok()) else { return };
+    let (word, body) = (if is_chinese { "退订" } else { "Unsubscribe" }, &mut content.body);
+    // As templates in HTML and Markdown escape it.
+    if body.replace("&#x2f;", "/").replace("%5F", "_").contains(url) {
+        return;
+    }
+    match content.format.as_str() {
+        "html" => body.insert_str(
+            find_visible_end(body),
+            &format!("<p style=\"font-size: small\"><a href=\"{}\">{word}</a></p>", url.replace('&', "&amp;")),
+        ),
+        "markdown" => {
+            let is_in_code = body.lines().filter(|line| line.starts_with("```")).count() % 2 == 1;
+            *body = format!("{}{}\n\n[{word}](<{url}>)", body.trim_end(), if is_in_code { "\n```" } else { "" });
+        }
+        "text" => *body = format!("{}\n\n{word}: {url}", body.trim_end()),
+        _ => {}
+    }
+}
+
+/// Where the body of a page ends, or a comment begins that never ends.
+fn find_visible_end(html: &str) -> usize {
+    let (html, mut at) = (html.to_ascii_lowercase(), 0);
+    loop {
+        let comment = html[at..].find("<!--").map_or(html.len(), |offset| at + offset);
+        match (html[at..comment].find("</body"), html[comment..].find("-->")) {
+            (Some(offset), _) => return at + offset,
+            (None, Some(length)) => at = comment + length,
+            (None, None) => return comment,
+        }
     }
 }
 

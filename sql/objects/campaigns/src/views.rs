@@ -35,7 +35,7 @@ use crate::rows::{
     self, ACTIVE, CANCELLED, COMPLETED, CONVERTED, DEAD, DONE, EXITED, HOLDOUT, SENT, SKIPPED, TREATMENT, UNKNOWN,
 };
 use crate::state::{FAILURE, Records, State, TickError, WAITING};
-use crate::tables::{ACTIONS, ENROLMENTS};
+use crate::tables::{ACTIONS, CLICKS, ENROLMENTS};
 
 const ENROLMENT_STATES: [&str; 5] = [ACTIVE, COMPLETED, CONVERTED, EXITED, CANCELLED];
 
@@ -66,7 +66,7 @@ macro_rules! shape_of_actions {
     };
 }
 
-const RELATIONS: [SystemRelation; 8] = [
+const RELATIONS: [SystemRelation; 9] = [
     SystemRelation::declare(
         Exposure::Objects(&[ObjectKind::Campaign], &["last_error"]),
         "15680\tsys\tcampaigns\tv
@@ -162,6 +162,20 @@ const RELATIONS: [SystemRelation; 8] = [
         "The actions of campaigns that have failed, or may or may not have been sent.",
     ),
     SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Campaign], Exposure::ALL_COLUMNS),
+        "15924\tsys\tcampaign_clicks\tv
+        campaign_id:int8        The campaign's OID.
+        name:text               The campaign's name.
+        action_id:text          The message, as in `campaign_actions`.
+        entity_key:text         The key of its recipient, as text.
+        enrolment_no:int8       Which of the entity's enrolments it belongs to.
+        step:text               The step that sent it.
+        url:text                Where the link leads.
+        clicked_at:timestamptz  When it was first followed.",
+        |_, relation| relation.of([]),
+        "The links that the recipients of a campaign's mails have [followed](campaigns.md#counting-clicks).",
+    ),
+    SystemRelation::declare(
         Exposure::Objects(&[ObjectKind::Entity], Exposure::ALL_COLUMNS),
         "15686\tsys\tconsents\tv
         entity_id:int8          The entity's OID.
@@ -203,6 +217,13 @@ pub(crate) fn register(registry: &mut Registry) {
         plan: |ctx| scan_tables(ctx, "campaign_actions", &ACTIONS, list_readable(ctx))?.build().map(Some),
     });
     registry.add(StoredRows { relation: "campaign_dead_letters", plan: plan_dead_letters });
+    registry.add(StoredRows {
+        relation: "campaign_clicks",
+        plan: |ctx| {
+            let readable = list_readable(ctx).filter(|def| may_read_links(ctx, def));
+            scan_tables(ctx, "campaign_clicks", &CLICKS, readable)?.build().map(Some)
+        },
+    });
     registry.add(StoredRows { relation: "consents", plan: plan_consents });
     registry.add(StoredRows {
         relation: "suppressions",
@@ -218,6 +239,16 @@ fn list_visible(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
 /// The visible campaigns whose rows reveal nothing that a policy or mask hides from the role.
 fn list_readable(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
     list_visible(ctx).filter(|def| check_history(ctx, def).is_ok())
+}
+
+/// A link can hold any value of its recipient's row.
+fn may_read_links(ctx: &QueryContext, def: &ObjectDef) -> bool {
+    authorize(&ctx.identity, Action::ChangeObject(def)).is_ok()
+        || Campaign::load(&ctx.snapshot.catalog, def.id).is_ok_and(|campaign| {
+            let table = &campaign.entity.table;
+            let columns = Vec::from_iter(table.columns.iter().map(|column| column.id));
+            authorize(&ctx.identity, Action::ReadColumns(table, &columns)).is_ok()
+        })
 }
 
 /// The rows that a view builds, and those of the objects' hidden tables. Its first columns are the object's OID and

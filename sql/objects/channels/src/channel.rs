@@ -53,11 +53,17 @@ impl ObjectHandler for ChannelHandler {
     }
 
     fn check_clauses(&self, _: &QueryContext, object: &mut Object) -> Result<()> {
-        require_clause(object.clauses.of_type.as_ref(), ObjectKind::Channel, "TYPE").map(drop)
+        require_clause(object.clauses.of_type.as_ref(), ObjectKind::Channel, "TYPE")?;
+        let has = |wanted: &str| object.clauses.options.iter().any(|(key, _)| key == wanted);
+        let signs = object.of_type() == "email" && ["dkim_key", "dkim_selector", "dkim_domain"].into_iter().any(has);
+        if signs && !(has("dkim_key") && has("dkim_selector")) {
+            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "DKIM needs both dkim_key and dkim_selector"));
+        }
+        Ok(())
     }
 
     fn find_feature_level(&self, channel: &Object) -> u32 {
-        if ["reply_to", DOMAINS].iter().any(|key| channel.option(key).is_some()) {
+        if ["reply_to", "dkim_selector", DOMAINS].iter().any(|key| channel.option(key).is_some()) {
             return DELIVERIES_LEVEL;
         }
         // A node without campaigns would reject the channel, or send to nobody.

@@ -10,6 +10,7 @@ mod direct;
 pub mod files;
 mod recipients;
 mod retired;
+mod sample;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -44,8 +45,9 @@ use crate::secret::Endpoint;
 use crate::template::{Excerpt, Message, Wording, language};
 
 pub use self::addressee::Addressee;
-pub use self::direct::update_channel_status;
+pub use self::direct::{address_channel, update_channel_status};
 pub use self::recipients::{Outcome, Recipients};
+pub use self::sample::Sample;
 
 /// The size limit of a channel's queue: about 20,000 typical notifications. Beyond it, new ones fail immediately.
 const QUEUED_BYTES_MAX: usize = 16 << 20;
@@ -93,6 +95,9 @@ pub struct Notification {
     /// Set if it is for one subscriber.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub addressee: Option<Addressee>,
+    /// Set if it is the test message of a campaign.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sample: Option<Sample>,
     /// The page of a delivered dashboard or report.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
@@ -288,6 +293,8 @@ impl Notification {
         let lane = identity(&(self.object, &self.group, self.template));
         let lane = self.retired.as_ref().map_or(lane.clone(), |retired| format!("{lane}-{}", retired.oid));
         let lane = self.addressee.as_ref().map_or(lane.clone(), |addressee| format!("{lane}+{}", addressee.delivery));
+        // A test to a mistyped address must not hold up the next.
+        let lane = if self.sample.is_some() { self.id.clone() } else { lane };
         let name = format!("{:020} {lane} {}", self.at, self.id);
         RecordKey { kind: RecordKind::Notification, object: channel, name }
     }
@@ -541,6 +548,7 @@ fn attempt_of(
     (notification.attempts, notification.next_attempt_at) = (notification.attempts + 1, None);
     let mut channel = outbox.channel.clone();
     notification.addressee.iter().for_each(|addressee| addressee.adapt_channel(&mut channel));
+    notification.sample.iter().for_each(|sample| address_channel(&mut channel, Some(&sample.to)));
     // A link would make an SMS several.
     let sender = snapshot
         .catalog
@@ -548,7 +556,10 @@ fn attempt_of(
         .filter(|_| notification.event.is_some() && !channel.is_gateway());
     let url = notification.url.clone().or_else(|| write_console_url(database, snapshot, sender?, &[]));
     let wording = Wording::new(&snapshot.catalog, &channel, &tenant_name(database, tenant), &notification, url);
-    let message = wording.and_then(|wording| Ok((wording.render(Excerpt::ALL)?, wording)));
+    let message = match &notification.sample {
+        Some(sample) => Ok((sample.build_message(&notification), Wording::default())),
+        None => wording.and_then(|wording| Ok((wording.render(Excerpt::ALL)?, wording))),
+    };
     let key = &database.options.secret_key;
     let endpoint = match &notification.retired {
         Some(retired) => Endpoint::open_with(key, tenant, channel, |oid| retired.secret(oid)),

@@ -10,6 +10,7 @@ use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::objects::role;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::database::find_role;
+use sightline_context::digest::identity;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_context::stored::{Stored, decode_value, encode_value};
@@ -35,6 +36,7 @@ const PREFIX: &str = "link:";
 const LISTED_MAX: usize = 1000;
 /// A link that lasts less than this is made for one page view. It is just under an hour, which has begun when the link is listed.
 const LISTED_LIFETIME_US: i64 = 59 * 60_000_000;
+const REVOKING: &str = "revoking a link";
 const KINDS: [ObjectKind; 3] = [ObjectKind::Chart, ObjectKind::Dashboard, ObjectKind::Report];
 
 const SHAPE: &str = "15622\tsys\tshared_links\tv
@@ -59,6 +61,9 @@ struct Link {
     /// [`token::digest_role`] when it was signed.
     role_digest: String,
     created_us: i64,
+    /// [`identify_subject`] when it was signed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    subject: Option<String>,
 }
 
 /// A link's record, with the parts of its name: `link:role:expiry:id`.
@@ -119,6 +124,7 @@ pub fn record_link(ctx: &QueryContext, request: &Request, terms: &Terms, url: St
         free: terms.free.clone(),
         role_digest: token::digest_role(&signer),
         created_us: now_us,
+        subject: identify_subject(ctx),
     };
     let name = format!("{PREFIX}{}:{}:{}", signer.id.0, pass.expires_us, pass.id);
     let key = RecordKey { kind: RecordKind::State, object: ObjectId(0), name };
@@ -159,10 +165,20 @@ fn find_object<'a>(ctx: &'a QueryContext, link: &Link) -> Option<&'a ObjectDef> 
     catalog.object(id).map(AsRef::as_ref)
 }
 
+/// A digest of the session's user at an identity provider. Unlike the claims, it stays the same from login to login.
+fn identify_subject(ctx: &QueryContext) -> Option<String> {
+    ctx.login().provider.as_ref().map(identity)
+}
+
 /// A link is managed by the role that signed it, and by the owner of what it shows.
 fn authorize_link(ctx: &QueryContext, signer: RoleId, link: Option<&Link>) -> Result<Allowed> {
     // The customers who share a role must not learn of each other's links.
-    ctx.login().require_unnarrowed("revoking a link")?;
+    match identify_subject(ctx) {
+        Some(own) if link.is_some_and(|link| link.subject.as_ref() == Some(&own)) => {
+            ctx.login().require_full_scope(REVOKING)?
+        }
+        _ => ctx.login().require_unnarrowed(REVOKING)?,
+    }
     let owner = link.and_then(|link| find_object(ctx, link)).map_or(signer, |def| def.owner);
     let act_for = |role| authorize(&ctx.identity, Action::ActFor(role, "permission denied to revoke this link"));
     act_for(signer).or_else(|_| act_for(owner))
@@ -197,6 +213,9 @@ fn revoke_link(session: &mut Session, statement: &dyn FeatureStatement) -> Resul
     let call = statement.downcast::<RevokeLink>().ok_or_else(|| Error::internal("not a call of revoke_link"))?;
     let given = call.link.as_ref().map_or("", |link| extract_pass(link.reveal()));
     let ctx = session.write_context()?;
+    if ctx.login().provider.is_none() {
+        ctx.login().require_unnarrowed(REVOKING)?;
+    }
     // An older node would go on accepting the link.
     ctx.meta.require_level(SAFEGUARDS_LEVEL)?;
     let pass = token::summarize_pass(&ctx, given);

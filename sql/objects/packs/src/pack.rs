@@ -114,6 +114,7 @@ static PACKS: [Pack; 8] = [
 pub(crate) fn list_added_columns(table: &str) -> &'static [&'static str] {
     match table {
         "customers.customers" => &["type", "channel", "size"],
+        "ecommerce.events" => &["device"],
         "orders.orders" => &["service_type", "category"],
         _ => &[],
     }

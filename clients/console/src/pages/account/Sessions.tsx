@@ -25,10 +25,10 @@ function writeDrop({ id }: Session): string {
 }
 
 export function Sessions(): JSX.Element {
-  const { subject, hasClaims } = getCaller();
+  const { subject } = getCaller();
   const state = useQuery<Session>(SESSIONS, [subject ?? ""]);
   const dialogs = useDialogs();
-  const others = state.data?.rows.filter((session) => !session.is_current && !hasClaims) ?? [];
+  const others = state.data?.rows.filter((session) => !session.is_current) ?? [];
   const endOthers = (): void => dialogs.confirm({ action: t.end, subject: t.otherSessions, statement: others.map(writeDrop).join(";\n"), isDanger: true });
   return (
     <>

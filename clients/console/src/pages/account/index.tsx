@@ -17,7 +17,8 @@ export default function Account(): JSX.Element {
       {!subject && <div class="columns"><Password />{!isTrusted && <SecondFactor />}</div>}
       <Sessions />
       {!subject && <Keys />}
-      {!hasClaims && <><Links /><Deliveries /></>}
+      <Links />
+      {!hasClaims && <Deliveries />}
     </PageLayout>
   );
 }

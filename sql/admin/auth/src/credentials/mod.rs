@@ -157,7 +157,12 @@ impl Request<'_> {
     }
 
     fn drop_session(&mut self, id: &str, if_exists: bool) -> Result<()> {
-        let found = find_live(&self.realm, id)?;
+        let (login, mut found) = (self.ctx.login(), find_live(&self.realm, id)?);
+        if login.provider.is_none() {
+            login.require_unnarrowed("DROP SESSION")?;
+        } else if login.is_narrowed() && !self.ctx.identity.owner {
+            found = found.filter(|(record, _)| record.provider == login.provider);
+        }
         match found.and_then(|(record, proof)| authorize_session(&self.ctx, &proof.role, record.provider.as_ref()).ok())
         {
             Some(allowed) => self.session.apply(allowed, vec![put_session(&self.realm, id, None)]),

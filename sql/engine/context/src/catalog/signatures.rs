@@ -68,6 +68,7 @@ pub fn function_parameters(name: &str) -> Option<Vec<(&'static str, Option<&'sta
         "dashboard_url" => {
             return Some(vec![("dashboard", None), lifetime, ("free", Some("'{}'::text[]")), role, claims]);
         }
+        "password_url" => return Some(vec![("role", None), ("valid_for", Some("'3 days'"))]),
         "create_token" => return Some(vec![role, claims, ("valid_for", Some("'15 minutes'")), ("scope", None)]),
         _ => {}
     }

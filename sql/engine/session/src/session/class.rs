@@ -4,6 +4,8 @@
 use sightline_context::login::Scope;
 use sightline_context::meter::Weight;
 use sightline_syntax::parser::Body;
+use sightline_syntax::parser::feature::credential::CredentialStatement;
+use sightline_syntax::parser::feature::link::RevokeLink;
 use sightline_syntax::parser::feature::quota::QuotaStatement;
 use sightline_syntax::parser::feature::{Audit, FeatureStatement};
 use sightline_syntax::parser::maintain::Maintain;
@@ -124,5 +126,8 @@ fn classify_feature(statement: &dyn FeatureStatement) -> StatementClass {
     }
     // Nobody is locked out of lifting a quota.
     let weight = if statement.downcast::<QuotaStatement>().is_some() { Weight::Free } else { Weight::Request };
-    StatementClass { audit, weight, ..ADMINISTRATION }
+    // These only end a credential, and check themselves whose it is.
+    let is_revocation = statement.downcast::<RevokeLink>().is_some()
+        || matches!(statement.downcast::<CredentialStatement>(), Some(CredentialStatement::DropSession { .. }));
+    StatementClass { audit, weight, could_widen: !is_revocation, ..ADMINISTRATION }
 }

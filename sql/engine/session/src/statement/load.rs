@@ -32,6 +32,7 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     let name = ObjectName::from(load.table.iter().map(|part| Ident::with_quote('"', part)).collect::<Vec<_>>());
     let mut options = load.options.clone();
     let create = take_flag(&mut options, "create")?;
+    let replace = take_flag(&mut options, "replace")?;
     let ignore_unknown = take_flag(&mut options, "ignore_unknown_columns")?;
     let reject_table = take_reject_table(&mut options)?;
     if take_flag(&mut options, "preview")? {
@@ -45,6 +46,16 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
         let first = first.map(|batch| Ok::<_, Error>(batch.slice(0, batch.num_rows().min(PREVIEW_ROWS))));
         let rows = Box::pin(futures::stream::iter(first));
         return Ok(Answer::Rows { columns, rows, tag: RowsTag::Counted("SELECT") });
+    }
+    if replace && names::table(&ctx, &name).is_ok() {
+        // As a statement, so that it has the privilege, scope, lock and audit event of one.
+        let truncate = parser::parse(&format!("TRUNCATE {}", quote_table(load)))?.pop().and_then(Arc::into_inner);
+        let truncate = truncate.ok_or_else(|| Error::internal("TRUNCATE is not parsed"))?;
+        Box::pin(session.run_nested(truncate)).await.map_err(|e| match e.code() {
+            SqlState::FEATURE_NOT_SUPPORTED => e.hint("Upload to another table, and apply its rows with MERGE."),
+            _ => e,
+        })?;
+        ctx = session.context()?;
     }
     let mut created = None;
     let table = match names::table(&ctx, &name) {
@@ -82,10 +93,11 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     let mut writer = TableWriter::new(&ctx, &table, targets)?;
     let mut rejects = Rejects::new(session, reject_table.as_deref())?;
     let rejected = reject_table.map(|_| upload.collect_rejected()).unwrap_or_default();
-    let mut rows = Box::pin(upload.rows(&ctx));
+    let (mut rows, mut has_values) = (Box::pin(upload.rows(&ctx)), false);
     loop {
         let batch = ctx.limits.race(rows.try_next()).await??;
         ctx.limits.race(rejects.add(rejected.take())).await??;
+        has_values |= batch.iter().flat_map(RecordBatch::columns).any(|column| column.null_count() < column.len());
         match batch {
             Some(batch) if batch.num_rows() == 0 => {}
             Some(batch) => ctx.limits.race(writer.write(batch)).await??,
@@ -98,6 +110,10 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     let written = writer.finish().await?;
     ctx.database.engine.room().await?;
     let count = written.rows;
+    // `{}` is a row, and how many APIs say that they have none.
+    if replace && !has_values {
+        return Err(Error::new(SqlState::new("22P04"), "the file has no valid row, so the table is not replaced"));
+    }
     made::finish(session, allowed, written).await?;
     Ok(done(format!("COPY {count}")))
 }
@@ -132,9 +148,13 @@ async fn detect_file(
     detected.await.map_err(|e| Error::internal(format!("looking at a file ended early: {e}")))?
 }
 
+fn quote_table(load: &Load) -> String {
+    load.table.iter().map(|part| ident(part)).collect::<Vec<_>>().join(".")
+}
+
 /// Runs CREATE TABLE in the load's transaction, with its usual checks.
 fn create_table(session: &mut Session, load: &Load, columns: &[(String, SqlType)]) -> Result<()> {
-    let name = load.table.iter().map(|part| ident(part)).collect::<Vec<_>>().join(".");
+    let name = quote_table(load);
     let columns = columns.iter().map(|(name, ty)| format!("{} {ty}", ident(name))).collect::<Vec<_>>().join(", ");
     match parser::parse(&format!("CREATE TABLE {name} ({columns})"))?.first().map(|statement| &statement.body) {
         Some(Body::CreateTable(create)) => table::create(session, create).map(drop),

@@ -22,10 +22,10 @@ use crate::consent::list_permitted;
 use crate::query::{Row, Table, provide_keys, read_rows, write_object, write_time};
 use crate::queue::{Content, LIFETIME_US, Message, Outcome, list_messages};
 use crate::rows::{Action, SENT, TEMPLATE, UNKNOWN};
-use crate::scope::{Output, TRAITS, write_column, write_expression};
+use crate::scope::{self, Evaluated, Output, TRAITS, write_column, write_expression};
 use crate::suppression::{count_entries, digest_address, list_suppressed};
 use crate::tables::ACTIONS;
-use crate::unsubscribe::{Link, find_public_url};
+use crate::unsubscribe::{Link, append_footer, find_public_url, wants_footer};
 use crate::window::{Opening, Window};
 
 /// Bounds the rendered text that is held before it counts against the queue.
@@ -70,23 +70,67 @@ impl Batch<'_> {
             let message = format!("the template of step \"{}\" needs the setting public_url", step.name);
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         }
-        let text_of =
-            |column: Option<&String>| format!("{}::text", column.map_or("NULL".into(), |c| write_column(campaign, c)));
-        let entity = &campaign.entity.object.clauses;
-        let outputs = [
-            match to {
-                Some(to) => format!("{}::text", write_expression(to)?),
-                None => text_of(campaign.entity.find_contact(channel.of_type())),
-            },
-            text_of(entity.locale.as_ref()),
-            text_of(entity.zone.as_ref()),
-            write_entity(campaign, &sources),
-            TRAITS.to_string(),
-        ];
-        let candidates = self.evaluate(here, Some(&step.name), &outputs.map(Output::Value)).await?;
+        let outputs = write_outputs(campaign, &channel, to.as_deref(), &sources)?;
+        let candidates = self.evaluate(here, Some(&step.name), &outputs).await?;
         let recipients = Box::pin(self.select_recipients(&step.name, &channel, candidates)).await?;
         Box::pin(self.load_recent_messages()).await?;
         self.queue_messages(&step.name, template.oid, &channel, recipients)
+    }
+
+    /// The message of a SEND step for the only enrolment of a dry batch, without any check, and to another address.
+    /// Also returns the entity's own address.
+    pub(crate) async fn render_sample(
+        &mut self,
+        step: &str,
+        template: u32,
+        channel: &Object,
+        to: &str,
+    ) -> Result<(Message, Option<String>)> {
+        assert!(self.is_dry && self.enrolments.len() == 1, "a sample has a batch of its own");
+        let catalog = self.ctx.snapshot.catalog.clone();
+        let outputs = write_outputs(self.campaign, channel, None, &list_sources(&catalog, template)?)?;
+        let row = match scope::evaluate(&self.ctx, self.campaign, &[&self.enrolments[0]], &outputs).await?.pop() {
+            Some(Evaluated::Values(row)) => row,
+            Some(Evaluated::Failed(error)) => return Err(error),
+            _ => {
+                let entity = &self.campaign.entity.object.def.name;
+                return Err(Error::new(
+                    SqlState::new("P0002"),
+                    format!("entity \"{entity}\" has no row with this key"),
+                ));
+            }
+        };
+        let recipient = self.build_recipient(0, channel, &row, Some(to), i64::MAX);
+        let template = in_locale(&catalog, template, &recipient.locale)?.map(|found| found.clauses).unwrap_or_default();
+        let mut message = self.draft_message(step, channel, &template, &recipient)?;
+        let input = [(&template, self.build_fields(&message, &recipient))];
+        let text = run_blocking(true, || {
+            check_template(self.campaign, step, &template)?;
+            render_batch(channel.of_type(), &input)?.remove(0)
+        })?;
+        self.fill_content(&mut message.content, text, channel, &recipient);
+        Ok((message, row[0].text().map(str::to_string)))
+    }
+
+    /// `row` has the values of [`write_outputs`].
+    fn build_recipient(&self, n: usize, channel: &Object, row: &Row, to: Option<&str>, closes_at: i64) -> Recipient {
+        let [_, locale, _, entity, traits] = std::array::from_fn(|column| row[column].text());
+        Recipient {
+            enrolment: n,
+            to: to.map(str::to_string),
+            locale: locale.or(channel.option("locale")).unwrap_or_default().to_string(),
+            entity: entity.unwrap_or_default().to_string(),
+            traits: traits.unwrap_or(&self.enrolments[n].traits).to_string(),
+            // A message that is still queued when its window closes is returned instead of sent.
+            expires_at: closes_at.min(self.ctx.database.engine.clock().now_us() + LIFETIME_US),
+        }
+    }
+
+    fn fill_content(&self, content: &mut Content, text: (String, String), channel: &Object, to: &Recipient) {
+        (content.subject, content.body) = text;
+        if channel.of_type() == "email" && wants_footer(self.campaign) {
+            append_footer(content, language(&to.locale) == "zh");
+        }
     }
 
     /// Checks consent, the address and the window.
@@ -107,7 +151,7 @@ impl Batch<'_> {
         let window = window.map(|window| Window::parse(window, &campaign.def().time_zone)).transpose()?;
         let mut recipients = Vec::new();
         for (n, row) in all {
-            let [to, locale, zone, entity, traits] = std::array::from_fn(|column| row[column].text());
+            let [to, _, zone] = std::array::from_fn(|column| row[column].text());
             self.find_cursor(n, step)?.window_version = None;
             let cursor = self.find_cursor(n, step)?.clone();
             let to = to.map(str::trim).filter(|to| is_address(channel.of_type(), to));
@@ -139,15 +183,7 @@ impl Batch<'_> {
                 Some(Opening::OpenUntil(at)) => at,
                 None => i64::MAX,
             };
-            recipients.push(Recipient {
-                enrolment: n,
-                to: to.map(str::to_string),
-                locale: locale.or(channel.option("locale")).unwrap_or_default().to_string(),
-                entity: entity.unwrap_or_default().to_string(),
-                traits: traits.unwrap_or(&self.enrolments[n].traits).to_string(),
-                // A message that is still queued when its window closes is returned instead of sent.
-                expires_at: closes_at.min(self.ctx.database.engine.clock().now_us() + LIFETIME_US),
-            });
+            recipients.push(self.build_recipient(n, channel, &row, to, closes_at));
         }
         Ok(recipients)
     }
@@ -237,7 +273,7 @@ impl Batch<'_> {
                     }
                     Ok(text) => {
                         *recent += 1;
-                        (message.content.subject, message.content.body) = text;
+                        self.fill_content(&mut message.content, text, channel, recipient);
                         self.queue_message(recipient.enrolment, message)?;
                         continue;
                     }
@@ -310,6 +346,24 @@ impl Batch<'_> {
         }
         fields
     }
+}
+
+/// The address, the locale, the time zone, the entity and the traits of a recipient.
+fn write_outputs(campaign: &Campaign, channel: &Object, to: Option<&str>, sources: &str) -> Result<[Output; 5]> {
+    let text_of =
+        |column: Option<&String>| format!("{}::text", column.map_or("NULL".into(), |c| write_column(campaign, c)));
+    let entity = &campaign.entity.object.clauses;
+    let outputs = [
+        match to {
+            Some(to) => format!("{}::text", write_expression(to)?),
+            None => text_of(campaign.entity.find_contact(channel.of_type())),
+        },
+        text_of(entity.locale.as_ref()),
+        text_of(entity.zone.as_ref()),
+        write_entity(campaign, sources),
+        TRAITS.to_string(),
+    ];
+    Ok(outputs.map(Output::Value))
 }
 
 /// The text of a template in all its locales.

@@ -1,11 +1,13 @@
 //! Deliveries from senders that have their own queue, such as campaigns.
 
 use parking_lot::Mutex;
+use sightline_context::object::Object;
 use sightline_lifecycle::record::{put_state, state};
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
+use sightline_syntax::parser::object::OptionValue;
 use sightline_types::error::Result;
 use sightline_types::ids::{ObjectId, TenantId};
 
@@ -31,6 +33,12 @@ impl Delivery {
             runs: Vec::new(),
         }
     }
+}
+
+/// Makes a channel send a finished message to one address, without its own recipients and payload.
+pub fn address_channel(channel: &mut Object, to: Option<&String>) {
+    channel.clauses.options.retain(|(key, _)| key != "recipients" && key != "payload");
+    channel.clauses.options.extend(to.map(|to| ("recipients".to_string(), OptionValue::Text(to.clone()))));
 }
 
 /// The operation that stores a channel's latest result, for `sys.channels` and its rate limit. None if it has been dropped.

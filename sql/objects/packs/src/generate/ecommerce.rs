@@ -56,6 +56,7 @@ const CITIES: [(i64, Label); 5] = [
     (15, ("Houston", "广州")),
     (11, ("Seattle", "杭州")),
 ];
+const DEVICES: [(i64, &str); 3] = [(58, "phone"), (32, "desktop"), (10, "tablet")];
 
 pub(super) static PRODUCTS: Dataset = Dataset {
     name: "ecommerce.products",
@@ -73,7 +74,14 @@ pub(super) static USERS: Dataset = Dataset {
 
 pub(super) static EVENTS: Dataset = Dataset {
     name: "ecommerce.events",
-    columns: &[("at", TimestampTz), ("user_id", BigInt), ("product_id", BigInt), ("kind", Text), ("amount", MONEY)],
+    columns: &[
+        ("at", TimestampTz),
+        ("user_id", BigInt),
+        ("product_id", BigInt),
+        ("kind", Text),
+        ("amount", MONEY),
+        ("device", Text),
+    ],
     pace: Pace::Rated {
         slots_per_row: PEAK / EVENTS_PER_SESSION,
         lags: || {
@@ -132,6 +140,8 @@ fn write_session(request: &Request, slot: &mut Slot, rows: &mut Rows) {
     }
     let (user, mut time) = (draw_user(request.seed, slot), slot.time);
     let taste = Random::new(request.seed, "taste", user).draw_below(TASTE_GROUPS);
+    // From a stream of its own, so that the other columns are those of version 1.
+    let device = Random::new(request.seed, "device", slot.number).choose_weighted(&DEVICES);
     for _ in 0..PRODUCTS_PER_SESSION_MAX {
         let product = draw_product(&mut slot.random, taste);
         for (kind, continues) in STEPS {
@@ -141,7 +151,7 @@ fn write_session(request: &Request, slot: &mut Slot, rows: &mut Rows) {
             }
             if request.period.contains(&time) {
                 let amount = if is_purchase { Value::Float(compute_price(request.seed, product)) } else { Value::Null };
-                rows.push([time.into(), user.into(), product.into(), kind.into(), amount]);
+                rows.push([time.into(), user.into(), product.into(), kind.into(), amount, device.into()]);
             }
             time += SECOND + slot.random.draw_below((PAUSE_SECONDS_MAX - 1) * SECOND);
             if !slot.random.draw_bool(continues) {

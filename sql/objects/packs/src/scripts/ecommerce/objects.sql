@@ -8,7 +8,7 @@
 CREATE VIEW activity AS
 SELECT e.at, e.user_id, u.city, u.signed_up_at, e.product_id, e.kind, e.amount,
        CASE e.kind WHEN 'view' THEN '[[View|浏览]]' WHEN 'click' THEN '[[Click|点击]]' WHEN 'cart' THEN '[[Cart|加购]]'
-                   WHEN 'buy' THEN '[[Purchase|购买]]' WHEN 'rate' THEN '[[Rating|评价]]' ELSE e.kind END AS action
+                   WHEN 'buy' THEN '[[Purchase|购买]]' WHEN 'rate' THEN '[[Rating|评价]]' ELSE e.kind END AS action, e.device
 FROM events e LEFT JOIN users u ON u.id = e.user_id;
 COMMENT ON VIEW activity IS '[[Events with the city of their user.|带有用户所在城市的行为。]]';
 
@@ -31,7 +31,8 @@ COMMENT ON VIEW customer_value IS '[[Recency, frequency and value of each buyer 
 
 {#- Metrics cannot join a bound table, which is a view, so they read the views above. #}
 CREATE METRICS activity_metrics ON activity TIME at LABEL '[[Time|时间]]'
-  DIMENSIONS (city LABEL '[[City|城市]]', action LABEL '[[Action|行为]]', kind LABEL '[[Action code|行为代码]]')
+  DIMENSIONS (city LABEL '[[City|城市]]', action LABEL '[[Action|行为]]', kind LABEL '[[Action code|行为代码]]',
+              device LABEL '[[Device|设备]]')
   MEASURES (count(DISTINCT user_id) AS active_users FORMAT 'number' LABEL '[[Active users|活跃用户]]',
             count(*) AS events FORMAT 'number' LABEL '[[Events|行为数]]',
             count(*) FILTER (WHERE kind = 'view') AS views FORMAT 'number' LABEL '[[Views|浏览量]]',

@@ -5,7 +5,8 @@ CREATE TABLE events (
     user_id bigint {% if 'users' not in bound %}REFERENCES users{% endif %},
     product_id bigint {% if 'products' not in bound %}REFERENCES products{% endif %},
     kind text NOT NULL,
-    amount numeric(12, 2)
+    amount numeric(12, 2),
+    device text
 ) PARTITION BY (month(at));
 
 {% if 'products' not in bound %}
@@ -24,7 +25,8 @@ COMMENT ON TABLE events IS '[[What users do: view, click, cart, buy or rate. A p
 ALTER TABLE events ALTER COLUMN at SET (display_name = '[[Time|时间]]'),
     ALTER COLUMN product_id SET (display_name = '[[Product|商品]]'),
     ALTER COLUMN kind SET (display_name = '[[Action|行为]]'),
-    ALTER COLUMN amount SET (display_name = '[[Amount|金额]]');
+    ALTER COLUMN amount SET (display_name = '[[Amount|金额]]'),
+    ALTER COLUMN device SET (display_name = '[[Device|设备]]');
 {% endif %}
 
 {% set interval = '2 seconds' %}
@@ -35,5 +37,5 @@ SELECT * FROM sys.generate('ecommerce.users', now() - {{ history }} - interval '
 {%- endset %}
 {% set batch -%}
 INSERT INTO users SELECT * FROM sys.generate('ecommerce.users', {{ period }}, {{ options }});
-INSERT INTO events SELECT * FROM sys.generate('ecommerce.events', {{ period }}, {{ options }});
+INSERT INTO events SELECT * FROM sys.generate('ecommerce.events', {{ period }}, {{ options }}, version => 2);
 {%- endset %}
