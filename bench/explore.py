@@ -12,8 +12,9 @@ ROWS = int(10_000_000 * SCALE)
 LIMIT_MS = 300
 # Two years of orders, the same in both engines.
 ORDERS = f"""SELECT timestamp '2025-01-01' + (i * 63072000 // {ROWS})::int * interval '1 second' AS placed_at,
-    'city ' || i * 7919 % 40 AS city, 'channel ' || i * 104729 % 97 % 4 AS channel, 1 + i * 15485863 % 500000 AS user_id,
-    (i * 7907 % 100000 / 100.0)::numeric(10, 2) AS amount FROM generate_series(1::bigint, {ROWS}) AS g(i)"""
+    'city ' || i * 7919 % 40 AS city, 'channel ' || i * 104729 % 97 % 4 AS channel,
+    1 + i * 15485863 % 500000 AS user_id, (i * 7907 % 100000 / 100.0)::numeric(10, 2) AS amount
+    FROM generate_series(1::bigint, {ROWS}) AS g(i)"""
 CREATE = """CREATE TABLE orders (placed_at timestamp, city text, channel text, user_id bigint, amount numeric(10, 2))
     PARTITION BY (month(placed_at))"""
 MONTH, WEEK = (f"date_trunc('{grain}', placed_at)" for grain in ("month", "week"))

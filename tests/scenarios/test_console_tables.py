@@ -64,7 +64,6 @@ class TablesTest(ConsoleTest):
 
     def check_rows(self, expected):
         self.assertEqual(self.db.run('SELECT "Full Name", age, plan, twice FROM people ORDER BY id'), expected)
-        self.assertEqual(self.db.run("SELECT tablename FROM pg_tables WHERE tablename ~ 'upload'"), "")
 
     def test_replace_the_rows(self):
         expect(self.replace("age,full_name\n5,Cy\n6,Di\n").get_by_text("Loaded 2 rows into people")).to_be_visible()
@@ -77,7 +76,7 @@ class TablesTest(ConsoleTest):
         for text in "age,full_name\n5,Cy\nmany,Di\n", "age,full_name\n5,Cy\n-1,Di\n", "age,other\n5,Cy\n":
             expect(self.replace(text).get_by_role("alert")).to_be_visible()
             self.check_rows(old)
-        expect(self.replace("age,full_name\nmany,Di\n", skips=True).get_by_text("Loaded 0 rows")).to_be_visible()
+        expect(self.replace("age,full_name\nmany,Di\n", skips=True).get_by_role("alert")).to_contain_text("no valid row")
         self.check_rows(old)
         self.db.run("CREATE TABLE visits (id int REFERENCES people ON DELETE CASCADE ENFORCED)")
         expect(self.replace("age,full_name\n5,Cy\n").get_by_role("alert")).to_contain_text("foreign key")

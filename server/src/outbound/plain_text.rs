@@ -1,21 +1,22 @@
 //! The plain text of a mail in HTML.
 
-use html2text::config::{ImageRenderMode, with_decorator};
+use html2text::config::with_decorator;
 use html2text::render::{TaggedLine, TextDecorator};
 
 /// Mail programs wrap the lines. Wrapping them here would break addresses.
 const WIDTH: usize = 10_000;
 /// What pads the hidden preview text of a mail.
-const FILLERS: [char; 5] = ['\u{34f}', '\u{ad}', '\u{200b}', '\u{200c}', '\u{feff}'];
-/// Stands for an empty description, with which html2text would drop the link around a picture.
-const NO_DESCRIPTION: &str = "\u{feff}";
+const FILLERS: [char; 4] = ['\u{34f}', '\u{ad}', '\u{200b}', '\u{200c}'];
+/// Put into each link, since html2text drops one without text, as around a picture.
+const PLACEHOLDER: &str = "\u{feff}";
 
 /// None if it has no text.
 pub(super) fn write_plain_text(html: &str) -> Option<String> {
+    let html =
+        ["</a>", "</A>"].iter().fold(html.to_string(), |html, end| html.replace(end, &[PLACEHOLDER, end].concat()));
     // The tables of a mail are its layout.
-    let config =
-        with_decorator(Decorator::default()).raw_mode(true).empty_img_mode(ImageRenderMode::Replace(NO_DESCRIPTION));
-    let text = config.allow_width_overflow().string_from_read(html.as_bytes(), WIDTH).ok()?;
+    let config = with_decorator(Decorator::default()).raw_mode(true).allow_width_overflow();
+    let text = config.string_from_read(html.as_bytes(), WIDTH).ok()?.replace(PLACEHOLDER, "");
     let is_blank = |c: char| c.is_whitespace() || FILLERS.contains(&c);
     let mut lines = text.lines().map(|line| line.trim_end_matches(is_blank)).collect::<Vec<_>>();
     lines.dedup_by(|line, previous| line.is_empty() && previous.is_empty());
@@ -86,7 +87,7 @@ impl TextDecorator for Decorator {
     fn decorate_preformat_cont(&self) {}
 
     fn decorate_image(&mut self, _: &str, title: &str) -> (String, ()) {
-        (title.replace(NO_DESCRIPTION, ""), ())
+        (title.to_string(), ())
     }
 
     fn header_prefix(&self, _: usize) -> String {

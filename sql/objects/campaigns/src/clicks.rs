@@ -8,6 +8,7 @@ use std::sync::Arc;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use serde::{Deserialize, Serialize};
 use sightline_channels::address::write_public_url;
+use sightline_channels::hyperlinks::replace_links;
 use sightline_channels::template;
 use sightline_context::database::{Database, find_tenant};
 use sightline_context::stored::{decode_value, encode_value};
@@ -20,7 +21,6 @@ use sightline_syntax::parser::object::literal;
 use sightline_types::error::Result;
 
 use crate::campaign::Campaign;
-use crate::links::replace_links;
 use crate::query::{Table, commit_entries, read_rows};
 use crate::queue::Message;
 use crate::state::{Records, find_by_uid};

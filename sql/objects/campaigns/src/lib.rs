@@ -42,7 +42,6 @@ mod flow;
 mod functions;
 mod hold;
 mod kind;
-mod links;
 mod macros;
 mod query;
 mod queue;

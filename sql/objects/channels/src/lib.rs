@@ -7,6 +7,7 @@
 pub mod address;
 pub mod attachment;
 pub mod channel;
+pub mod hyperlinks;
 pub mod links;
 mod markup;
 pub mod outbox;

@@ -16,7 +16,6 @@ import {
 import { DashboardButton } from "./DashboardButton.tsx";
 import { type Format, type Options, type Report, detectFormat, loadFile, previewFile, proposeTableName } from "./files.ts";
 import { t } from "./messages.ts";
-import { replaceRows } from "./replace.ts";
 
 const TYPES = [
   "text", "bigint", "integer", "numeric", "double precision", "boolean", "date", "timestamp without time zone",
@@ -24,7 +23,7 @@ const TYPES = [
 ];
 const ENCODINGS = ["UTF-8", "GB18030", "Big5", "UTF-16LE", "Shift_JIS", "windows-1252"];
 const EXISTING_TABLE = `
-SELECT has_table_privilege(c.oid, 'TRUNCATE') AND has_schema_privilege(n.oid, 'CREATE') AS "canReplace"
+SELECT has_table_privilege(c.oid, 'TRUNCATE') AS "canReplace"
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1 AND c.relname = $2`;
 
 function FilePicker({ onPick }: { onPick: (file: File) => void }): JSX.Element {
@@ -95,8 +94,8 @@ function LoadForm({ file, table, onLoaded, onCancel }: LoadFormProps): JSX.Eleme
   const isReady = name.name !== "" && preview.data !== undefined && !preview.isLoading && !existing.isLoading;
   const load = async (): Promise<void> => {
     const creation: Options = exists ? {} : { create: "true", columns: types.size > 0 ? definitions.join(", ") : "" };
-    const send = (into: QualifiedName): Promise<Report> => loadFile(file, into, { ...options, ...creation, on_error: skipsInvalid ? "ignore" : "" }, controller.signal);
-    onLoaded(name, await (replaces ? replaceRows(name, send) : send(name)));
+    const all = { ...options, ...creation, on_error: skipsInvalid ? "ignore" : "", replace: replaces ? "true" : "" };
+    onLoaded(name, await loadFile(file, name, all, controller.signal));
     reloadQueries();
   };
   const renderType = (column: Column): JSX.Element => (

@@ -6,7 +6,7 @@ use url::Url;
 
 /// Replaces each address for which `replace` returns another, which must need no escaping. In HTML only the targets of
 /// links count, so that loading a picture is no click.
-pub(crate) fn replace_links(body: &str, is_html: bool, replace: &mut dyn FnMut(&str) -> Option<String>) -> String {
+pub fn replace_links(body: &str, is_html: bool, replace: &mut dyn FnMut(&str) -> Option<String>) -> String {
     let (mut replaced, mut copied) = (String::with_capacity(body.len()), 0);
     for range in if is_html { find_targets(body) } else { find_addresses(body) } {
         let written = &body[range.clone()];
