@@ -76,7 +76,9 @@ class TablesTest(ConsoleTest):
         for text in "age,full_name\n5,Cy\nmany,Di\n", "age,full_name\n5,Cy\n-1,Di\n", "age,other\n5,Cy\n":
             expect(self.replace(text).get_by_role("alert")).to_be_visible()
             self.check_rows(old)
-        expect(self.replace("age,full_name\nmany,Di\n", skips=True).get_by_role("alert")).to_contain_text("no valid row")
+        expect(self.replace("age,full_name\nmany,Di\n", skips=True).get_by_role("alert")).to_contain_text(
+            "no valid row"
+        )
         self.check_rows(old)
         self.db.run("CREATE TABLE visits (id int REFERENCES people ON DELETE CASCADE ENFORCED)")
         expect(self.replace("age,full_name\n5,Cy\n").get_by_role("alert")).to_contain_text("foreign key")
