@@ -294,9 +294,7 @@ class CatchingUp(CampaignTest):
         self.db.run(f"RESTORE TENANT {self.tenant} FROM 'catching-up' INTO caught_up")
         copy = self.connect("caught_up")
         # Too early to end the wait: the segment everybody is still paused.
-        copy.run("RESUME CAMPAIGN c; EXECUTE CAMPAIGN c WITH (confirm = true)")
-        time.sleep(1)
-        copy.run("RESUME ALL RESTORED")
+        copy.run("RESUME CAMPAIGN c; EXECUTE CAMPAIGN c WITH (confirm = true); RESUME ALL RESTORED")
         for count, key in enumerate((2, 3), 1):
             copy.run(f"INSERT INTO picked (id) VALUES ({key})")
             pending = "SELECT state, pending, pending_reason FROM sys.campaigns WHERE name = 'c'"

@@ -25,9 +25,10 @@ use sightline_types::ids::ObjectId;
 
 use crate::campaign::Campaign;
 use crate::check::check_effects;
+use crate::enrol::has_paused_inputs;
 use crate::flow::StoredFlow;
 use crate::rows::{DEAD, TEMPLATE, UNKNOWN};
-use crate::state::{CONFIRM, CONFIRM_UNKNOWN, ENROL, FLOW, RETRY, Records, State};
+use crate::state::{CONFIRM, CONFIRM_SIZE, CONFIRM_UNKNOWN, ENROL, FLOW, RETRY, Records, State};
 use crate::tables::{ACTIONS, ENROLMENTS};
 
 /// The actions that can be retried together.
@@ -79,6 +80,8 @@ pub(crate) fn execute_options(
         let is_action_id = value.len() == 32 && value.bytes().all(|byte| byte.is_ascii_hexdigit());
         let names = match (key.as_str(), value.as_str()) {
             ("confirm", "false") => Vec::new(),
+            // Decided now, since the inputs may be resumed and bring entities before a tick sees the request.
+            ("confirm", "true" | UNKNOWN) if is_too_early(&ctx, object)? => vec![CONFIRM_SIZE.to_string()],
             ("confirm", "true" | UNKNOWN) => {
                 // Confirming a waiting enrolment must not also request another one.
                 starts_run &= records.load_state()?.pending == 0;
@@ -97,6 +100,13 @@ pub(crate) fn execute_options(
     }
     session.apply(allowed, requests.into_values().collect())?;
     Ok(starts_run)
+}
+
+/// Whether a confirmation comes before those whom a restore makes wait can have entered.
+fn is_too_early(ctx: &QueryContext, object: &Object) -> Result<bool> {
+    Ok(has_paused_inputs(ctx)
+        && Campaign::new(&ctx.snapshot.catalog, object.clone())?.entry != Entry::Members
+        && Records(&ctx.snapshot, object.def.id).load_state()?.pending == 0)
 }
 
 /// What the label of a dump holds.

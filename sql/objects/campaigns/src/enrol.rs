@@ -35,7 +35,7 @@ use crate::campaign::{Campaign, parse_length, qualify_table};
 use crate::flow::{Flow, StoredFlow, name_arm};
 use crate::query::{Row, Table, read_rows, start_query, write_object, write_time};
 use crate::rows::{ACTIVE, COMPLETED, Cursor, Enrolment, HOLDOUT, TREATMENT};
-use crate::state::{CONFIRM, CONFIRM_UNKNOWN, ENROL, FLOW, Records, State};
+use crate::state::{CONFIRM, CONFIRM_SIZE, CONFIRM_UNKNOWN, ENROL, FLOW, Records, State};
 use crate::tables::ENROLMENTS;
 
 const GOAL_WITHIN: &str = "30 days";
@@ -69,11 +69,13 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
     let version = read_segment_version(&ctx.snapshot, campaign.segment.id)?;
     let mut sources = Vec::from_iter(records.get(ENROL)?.map(|at| write_members(campaign, at)));
     sources.extend(write_changes(campaign, &state, version));
-    let mut ops = Vec::from_iter([ENROL, CONFIRM, CONFIRM_UNKNOWN].into_iter().filter_map(|name| records.remove(name)));
+    let mut ops = Vec::from_iter(
+        [ENROL, CONFIRM, CONFIRM_UNKNOWN, CONFIRM_SIZE].into_iter().filter_map(|name| records.remove(name)),
+    );
     if let Some(restored_at) = state.restored_at.filter(|_| state.is_catching_up && records.has(CONFIRM_UNKNOWN)) {
         sources = backdate_sources(&ctx, campaign, &sources, restored_at)?;
     }
-    state.is_confirmed |= records.has(CONFIRM);
+    state.is_confirmed |= records.has(CONFIRM) || records.has(CONFIRM_SIZE);
     let is_recent = ctx.now_us < campaign.def().since + CATCH_UP_US;
     state.is_catching_up &=
         if records.has(CONFIRM) { is_recent && has_paused_inputs(&ctx) } else { is_recent || state.pending > 0 };
@@ -105,7 +107,7 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
 }
 
 /// Whether something that could change the segment has not been resumed since the restore.
-fn has_paused_inputs(ctx: &QueryContext) -> bool {
+pub(crate) fn has_paused_inputs(ctx: &QueryContext) -> bool {
     use ObjectKind::{MaterializedView, Pipeline, Segment, Subscription};
     let inputs = ctx.snapshot.catalog.objects.values();
     let inputs = inputs.filter(|def| matches!(def.kind, Segment | MaterializedView | Pipeline | Subscription));

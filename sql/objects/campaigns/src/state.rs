@@ -26,6 +26,8 @@ pub(crate) const ENROL: &str = "enrol";
 pub(crate) const CONFIRM: &str = "confirm";
 /// Beside [`CONFIRM`]: the original of a restored campaign may have written to those who wait.
 pub(crate) const CONFIRM_UNKNOWN: &str = "confirm unknown";
+/// In place of [`CONFIRM`] if nobody waited and the restore had still paused the inputs. It lifts only `confirm_above`.
+pub(crate) const CONFIRM_SIZE: &str = "confirm size";
 /// Followed by the OID of a channel: a `Hold`.
 pub(crate) const HOLD: &str = "hold ";
 /// Followed by `dead`, `unknown`, `template` or an action's id: when a retry was asked for.
