@@ -2,12 +2,14 @@
 
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
+import { gzip } from "libdeflate";
 import { minifySync } from "oxc-minify";
 
 const ENTRY = "src/main.tsx";
 const TARGET = "es2022";
+/** The highest level of libdeflate, whose output is 4% smaller than that of zlib. */
+const GZIP_LEVEL = 12;
 const output = process.argv[2];
 
 /** @type {(name: string, content: string | Uint8Array) => void} */
@@ -15,7 +17,7 @@ function writeFile(name, content) {
   const path = join(output, name);
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, content);
-  writeFileSync(`${path}.gz`, gzipSync(content, { level: 9 }));
+  writeFileSync(`${path}.gz`, gzip(Buffer.from(content), GZIP_LEVEL));
 }
 
 /** @type {(inputs: string[]) => string} */
