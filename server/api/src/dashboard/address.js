@@ -1,4 +1,5 @@
 // The state of a dashboard is its query string: one argument for each parameter, and `drill.N` for the clicks on panel N.
+// Arguments that start with `view.` are the page's own: its tab, and the views of its tables. No request has them.
 
 /**
  * @typedef {object} Control
@@ -32,10 +33,63 @@
  * @property {string | null} logo A data URI.
  * @property {string | null} accent
  * @property {Control[]} controls
- * @property {{height: number, panels: {share: number, steps?: Step[], html?: string}[]}[]} rows A text tile has `html` instead of `steps`.
+ * @property {{tab: string | null, height: number, panels: {share: number, steps?: Step[], html?: string}[]}[]} rows A text tile has `html` instead of `steps`.
  */
 
 const DRILL_PREFIX = "drill.";
+const VIEW_PREFIX = "view.";
+export const TAB_ARGUMENT = "view.tab";
+/** `view.sort.N` becomes `table_sort` in the requests of panel N, and so on. */
+const TABLE_CHOICES = ["sort", "offset", "pivot"];
+
+/**
+ * @param {URLSearchParams} address
+ * @returns {URLSearchParams}
+ */
+export function removeView(address) {
+  return new URLSearchParams([...address].filter(([name]) => !name.startsWith(VIEW_PREFIX)));
+}
+
+/**
+ * @param {{tab?: string | null}[]} rows
+ * @returns {string[]} Empty for a dashboard without tabs.
+ */
+export function listTabs(rows) {
+  return [...new Set(rows.flatMap(({ tab }) => tab ?? []))];
+}
+
+/**
+ * The arguments that the viewer's choices add to the requests of a table.
+ * @param {URLSearchParams} address
+ * @param {number} panel
+ * @returns {Map<string, string | number>}
+ */
+export function readTable(address, panel) {
+  const options = new Map();
+  for (const choice of TABLE_CHOICES) {
+    const value = address.get(`${VIEW_PREFIX}${choice}.${panel}`);
+    if (value === null) continue;
+    if (choice === "pivot") options.set("table_pivot", value);
+    else if (/^-?\d+$/.test(value)) options.set(`table_${choice}`, Number(value));
+  }
+  return options;
+}
+
+/**
+ * @param {URLSearchParams} address
+ * @param {number} panel
+ * @param {Map<string, string | number>} options
+ * @returns {URLSearchParams}
+ */
+export function writeTable(address, panel, options) {
+  const changed = new URLSearchParams(address);
+  for (const choice of TABLE_CHOICES) {
+    const [name, value] = [`${VIEW_PREFIX}${choice}.${panel}`, options.get(`table_${choice}`)];
+    if (value === undefined) changed.delete(name);
+    else changed.set(name, String(value));
+  }
+  return changed;
+}
 
 /**
  * The values of each click that has led to the chart that a panel shows.

@@ -1,7 +1,7 @@
 // A dashboard in a page: it lays out controls and panels from the server's description, and derives their state from the address.
 import { word } from "../../../../functions/chart/src/write/page.js";
-import { readDrill, readValue, removeDrills, writeDrill, writeValues } from "./address.js";
-import { ControlBar } from "./controls.js";
+import { TAB_ARGUMENT, listTabs, readDrill, readTable, readValue, removeDrills, removeView, writeDrill, writeTable, writeValues } from "./address.js";
+import { ControlBar, TabBar } from "./controls.js";
 import { createElement, extractElement } from "./dom.js";
 import { Feed } from "./feed.js";
 import { describeValue, readSelection, writeList } from "./filter_values.js";
@@ -21,7 +21,7 @@ const TILES_MIN = 3;
  * @property {Record<string, string>} options Arguments of every request that are not part of the address, such as the theme.
  * @property {(url: string) => Promise<Response>} fetch
  * @property {() => object} describeCredential The fields of the socket's `auth` message.
- * @property {(address: URLSearchParams) => void} navigate Adds a history entry, and calls `setAddress`.
+ * @property {(address: URLSearchParams, replace?: boolean) => void} navigate Adds a history entry or replaces the current one, and calls `setAddress`.
  * @property {(name: string, address: URLSearchParams) => void} openDashboard
  */
 
@@ -49,7 +49,7 @@ export async function fetchHtml(host, request) {
  * @returns {Promise<Description>}
  */
 export async function fetchDescription(host, address) {
-  const request = new URLSearchParams([...removeDrills(address), ...Object.entries(host.options), ["panel", "none"]]);
+  const request = new URLSearchParams([...removeView(removeDrills(address)), ...Object.entries(host.options), ["panel", "none"]]);
   return JSON.parse(extractElement(await fetchHtml(host, request), "[data-dashboard]").dataset.dashboard ?? "");
 }
 
@@ -74,6 +74,8 @@ export class Board {
   steps = [];
   /** @type {HTMLElement[]} */
   texts = [];
+  /** @type {{tab: string | null, element: HTMLElement}[]} */
+  rowElements = [];
   describedAt = Date.now();
   descriptionTurn = 0;
 
@@ -82,20 +84,21 @@ export class Board {
    * @param {Host} host
    * @param {Description} description
    * @param {URLSearchParams} address
-   * @param {HTMLElement[]} figures The pictures that came with the page, if any.
+   * @param {HTMLElement[]} figures The pictures that came with the page, if any, by the number of their panel.
    */
   constructor(root, host, description, address, figures = []) {
     this.host = host;
     this.description = description;
     this.address = address;
-    this.controls = new ControlBar(this, () => this.navigate(this.writeInitialAddress()));
+    this.controls = new ControlBar(this, () => this.navigate(this.resetFilters()));
     this.feed = new Feed(this);
     this.rows = createElement("div", { className: "board-rows" });
+    this.tabs = new TabBar(this.rows, (name) => this.selectTab(name));
     const zone = createElement("span", { className: "board-zone", title: word("Time zone", "时区") }, description.timezone);
     const facts = createElement("div", { className: "board-facts" }, this.feed.status, zone);
     this.logo = createElement("img", { className: "board-logo", alt: word("Logo", "标志") });
     this.bar = createElement("div", { className: "board-bar" }, this.controls.element, facts);
-    this.element = createElement("div", { className: "board" }, this.bar, this.rows);
+    this.element = createElement("div", { className: "board" }, this.bar, this.tabs.element, this.rows);
     root.append(this.element);
     this.buildRows(figures);
     this.render();
@@ -109,7 +112,7 @@ export class Board {
       panel.destroy();
     }
     [this.panels, this.steps, this.texts] = [[], [], []];
-    const rows = this.description.rows.map(({ height, panels }) => {
+    this.rowElements = this.description.rows.map(({ tab, height, panels }) => {
       const cards = panels.map(({ share, steps, html = "" }) => {
         const card = steps ? this.addPanel(steps, height, figures[this.panels.length]) : createTextTile(html, height);
         if (!steps) this.texts.push(card);
@@ -117,9 +120,9 @@ export class Board {
         return card;
       });
       const isTiled = height <= TILE_HEIGHT_MAX && panels.length >= TILES_MIN;
-      return createElement("div", { className: isTiled ? "board-row board-tiles" : "board-row" }, ...cards);
+      return { tab, element: createElement("div", { className: isTiled ? "board-row board-tiles" : "board-row" }, ...cards) };
     });
-    this.rows.replaceChildren(...rows);
+    this.rows.replaceChildren(...this.rowElements.map(({ element }) => element));
   }
 
   /**
@@ -140,13 +143,19 @@ export class Board {
     const changesOptions = sources.some((name) => address.get(name) !== this.address.get(name));
     this.address = address;
     this.render();
+    // The subscriptions follow the tab at once.
+    this.feed.tick();
     if (changesOptions) void this.reloadDescription(0);
   }
 
   render() {
     this.renderBrand();
-    this.controls.render(this.description.controls, this.address, String(this.writeInitialAddress()) !== String(this.address));
-    const opened = this.panels.find((panel) => this.isOpened(panel));
+    this.controls.render(this.description.controls, this.address, String(this.resetFilters()) !== String(this.address));
+    const selected = this.findTab();
+    this.tabs.render(listTabs(this.description.rows), selected);
+    // A hidden panel neither loads nor subscribes.
+    for (const { tab, element } of this.rowElements) element.hidden = !!tab && tab !== selected;
+    const opened = this.panels.find((panel) => !panel.card.parentElement?.hidden && this.isOpened(panel));
     for (const text of this.texts) text.hidden = !!opened;
     for (const panel of this.panels) {
       panel.card.hidden = !!opened && panel !== opened;
@@ -161,6 +170,19 @@ export class Board {
     else if (!this.logo.parentNode || this.logo.src !== logo) this.bar.prepend(Object.assign(this.logo, { src: logo }));
     this.element.classList.toggle("board-branded", !!accent);
     this.element.style.setProperty("--brand", accent);
+  }
+
+  /** An unknown name, as after a tab was renamed, selects the first. */
+  findTab() {
+    const names = listTabs(this.description.rows);
+    return names.find((name) => name === this.address.get(TAB_ARGUMENT)) ?? names[0];
+  }
+
+  /** @param {string} name */
+  selectTab(name) {
+    const address = new URLSearchParams(this.address);
+    address.set(TAB_ARGUMENT, name);
+    if (name !== this.findTab()) this.navigate(address);
   }
 
   /** @param {string} name */
@@ -195,11 +217,12 @@ export class Board {
   /**
    * The clicks that a panel has followed, and the chart that it shows now.
    * @param {Panel} panel
+   * @param {URLSearchParams} address
    * @returns {{steps: Step[], clicks: string[][], step: Step}}
    */
-  followDrill(panel) {
+  followDrill(panel, address = this.address) {
     const steps = this.steps[panel.number] ?? [];
-    const clicks = readDrill(this.address, panel.number, steps);
+    const clicks = readDrill(address, panel.number, steps);
     return { steps, clicks, step: steps[clicks.length] ?? { chart: "", parameters: [], reads: [], click: null } };
   }
 
@@ -228,25 +251,31 @@ export class Board {
       .filter((control) => describeValue(control, readValue(this.address, control)) && !isSource(control.name))
       .flatMap(({ name, label }) => (step.partly?.includes(name) ? word(`${label} (in part)`, `${label}（部分数据）`) : step.reads.includes(name) ? [] : label));
     const selection = values.every((value) => !!value) ? values : null;
-    return { chart: step.chart, click: step.click, selection, trail: crumbs.length ? [root, ...crumbs] : [], skipped };
+    return { chart: step.chart, click: step.click, selection, trail: crumbs.length ? [root, ...crumbs] : [], skipped, table: readTable(this.address, panel.number) };
+  }
+
+  /** The address without the viewer's filters and drills. */
+  resetFilters() {
+    const free = this.description.controls.filter((control) => !control.fixed);
+    return writeValues(removeDrills(this.address), [], new Map(free.map((control) => [control.name, null])));
   }
 
   /** The address without anything that the viewer has chosen. */
   writeInitialAddress() {
-    const free = this.description.controls.filter((control) => !control.fixed);
-    return writeValues(removeDrills(this.address), [], new Map(free.map((control) => [control.name, null])));
+    return removeView(this.resetFilters());
   }
 
   /**
    * It omits the filters that the chart ignores, so that the panel stays as it is and more viewers share its drawing.
    * @param {Panel} panel
+   * @param {URLSearchParams} address
    * @returns {URLSearchParams}
    */
-  writeRequest(panel) {
-    const { clicks, step } = this.followDrill(panel);
+  writeRequest(panel, address = this.address) {
+    const { clicks, step } = this.followDrill(panel, address);
     const request = writeDrill(this.writeInitialAddress(), panel.number, clicks);
     for (const { name, fixed } of this.description.controls) {
-      const value = this.address.get(name);
+      const value = address.get(name);
       if (!fixed && value !== null && step.parameters.includes(name)) request.set(name, value);
     }
     request.delete("width");
@@ -313,8 +342,26 @@ export class Board {
     this.navigate(writeValues(this.address, this.description.controls, values));
   }
 
-  /** @param {URLSearchParams} address */
-  navigate(address) {
+  /**
+   * It adds no history entry, so that Back does not leaf through the table.
+   * @param {Panel} panel
+   */
+  saveTable(panel) {
+    const address = writeTable(this.address, panel.number, panel.table.options);
+    if (String(address) !== String(this.address)) this.host.navigate(address, true);
+  }
+
+  /**
+   * A table that gets other rows starts at its first page, and another chart starts afresh.
+   * @param {URLSearchParams} target
+   */
+  navigate(target) {
+    let address = target;
+    for (const panel of this.panels) {
+      if (!panel.table.options.size || String(this.writeRequest(panel, target)) === String(this.writeRequest(panel))) continue;
+      const isSameChart = this.followDrill(panel, target).step === this.followDrill(panel).step;
+      address = writeTable(address, panel.number, isSameChart ? panel.table.carryOptions() : new Map());
+    }
     if (String(address) !== String(this.address)) this.host.navigate(address);
   }
 

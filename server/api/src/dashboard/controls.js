@@ -1,4 +1,4 @@
-// The controls above a dashboard: one field for each parameter, chosen by its type and its OPTIONS.
+// The controls above a dashboard: one field for each parameter, chosen by its type and its OPTIONS, and the tabs.
 import { word } from "../../../../functions/chart/src/write/page.js";
 import { readValue } from "./address.js";
 import { createButton, createElement } from "./dom.js";
@@ -165,5 +165,53 @@ export class ControlBar {
       timer = window.setTimeout(() => this.owner.setValues(new Map([[control.name, input.value || null]])), delay);
     };
     return field;
+  }
+}
+
+export class TabBar {
+  /** @type {string[]} */
+  names = [];
+  /** @type {HTMLButtonElement[]} */
+  buttons = [];
+
+  /**
+   * @param {HTMLElement} content What the selected tab shows.
+   * @param {(name: string) => void} select
+   */
+  constructor(content, select) {
+    this.content = content;
+    this.select = select;
+    const onkeydown = (/** @type {KeyboardEvent} */ event) => this.moveFocus(event);
+    this.element = createElement("div", { className: "board-tabs", role: "tablist", ariaLabel: word("Tabs of the dashboard", "仪表板的标签页"), onkeydown });
+  }
+
+  /**
+   * @param {string[]} names
+   * @param {string | undefined} selected
+   */
+  render(names, selected) {
+    const hadFocus = this.element.contains(document.activeElement);
+    if (JSON.stringify(names) !== JSON.stringify(this.names)) {
+      this.names = names;
+      this.buttons = names.map((name) => Object.assign(createButton(name, () => this.select(name)), { role: "tab", ariaControlsElements: [this.content] }));
+      this.element.replaceChildren(...this.buttons);
+    }
+    this.buttons.forEach((button, n) => {
+      const isSelected = names[n] === selected;
+      Object.assign(button, { ariaSelected: String(isSelected), tabIndex: isSelected ? 0 : -1 });
+      if (isSelected && hadFocus) button.focus({ preventScroll: true });
+    });
+    this.element.hidden = !names.length;
+    Object.assign(this.content, { role: names.length ? "tabpanel" : null, ariaLabel: selected ?? null });
+  }
+
+  /** @param {KeyboardEvent} event */
+  moveFocus(event) {
+    const from = this.buttons.findIndex((button) => button === event.target);
+    const to = { ArrowLeft: from - 1, ArrowRight: (from + 1) % this.names.length, Home: 0, End: -1 }[event.key];
+    // Alt and an arrow key move through the browser's history.
+    if (to === undefined || event.altKey || event.metaKey) return;
+    event.preventDefault();
+    this.select(this.names.at(to) ?? "");
   }
 }

@@ -151,7 +151,7 @@ export class Feed {
 
   /** @param {Panel} panel */
   subscribe(panel) {
-    if (!this.isAuthenticated || panel.isLoading || !panel.requested || panel.failure === "refused") return;
+    if (!this.isAuthenticated || !panel.isVisible || panel.isLoading || !panel.requested || panel.failure === "refused") return;
     const params = Object.fromEntries([...new URLSearchParams(panel.requested)].filter(([name]) => name !== "signature"));
     this.subscriptions.set(++this.lastId, panel);
     this.send({ type: "subscribe", id: this.lastId, dashboard: this.owner.description.name, format: "html", shared: true, params });

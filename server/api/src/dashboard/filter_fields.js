@@ -13,7 +13,7 @@ import { describeRange, describeValue, findLabel, readList, readRange, writeList
  */
 
 const SEARCH_DELAY_MS = 200;
-const PRESETS = ["today", "yesterday", "last 7 days", "last 30 days", "last 90 days", "last 12 months", "this week", "this month", "this quarter", "this year"];
+const PRESETS = ["today", "yesterday", "last 7 days", "last 30 days", "last 90 days", "last 12 months", "this week", "this month", "this quarter", "this year", "last week", "last month", "last quarter", "last year"];
 
 /**
  * The values and labels of a control's options, in the order in which to show them.

@@ -9,15 +9,15 @@ import { word } from "../../../../functions/chart/src/write/page.js";
  * @property {string} sole The value, if it is the only one. A click on it clears the filter.
  */
 
-const PERIOD = /^(?:last (\d+)|this) (day|week|month|quarter|year)s?$/;
+const PERIOD = /^(?:last(?: (\d+))?|this) (day|week|month|quarter|year)s?$/;
 
-/** @type {Record<string, [string, string, number]>} The Chinese for "this" and for a number of them, and the length in months. */
+/** @type {Record<string, [string, string, number, string]>} The Chinese for "this" and for a number of them, the length in months, and the Chinese for "last". */
 const PERIOD_UNITS = {
-  day: ["今天", "天", 0],
-  week: ["本周", "周", 0],
-  month: ["本月", "个月", 1],
-  quarter: ["本季度", "个季度", 3],
-  year: ["今年", "年", 12],
+  day: ["今天", "天", 0, "昨天"],
+  week: ["本周", "周", 0, "上周"],
+  month: ["本月", "个月", 1, "上月"],
+  quarter: ["本季度", "个季度", 3, "上季度"],
+  year: ["今年", "年", 12, "去年"],
 };
 
 /**
@@ -73,17 +73,18 @@ function findToday(timeZone) {
  */
 export function readRange(text, timeZone) {
   const words = text.trim().toLowerCase();
-  const [, count = "1", unit] = PERIOD.exec(words.replace(/^(to|yester)day$/, "this day")) ?? [];
+  const [period = "", count, unit] = PERIOD.exec(words.replace(/^today$/, "this day").replace(/^yesterday$/, "last day")) ?? [];
   if (!unit) {
     const [from = "", to = from] = text.split("..").map((end) => end.trim());
     return [from, to];
   }
   const [today, months] = [findToday(timeZone), PERIOD_UNITS[unit]?.[2]];
-  const [year, month, day] = [today.getUTCFullYear(), today.getUTCMonth(), today.getUTCDate() - Number(words === "yesterday")];
+  const [year, month, day] = [today.getUTCFullYear(), today.getUTCMonth(), today.getUTCDate()];
   const findStart = (/** @type {number} */ n) =>
     months ? Date.UTC(year, month - (month % months) + n * months) : Date.UTC(year, month, unit === "day" ? day + n : day - ((today.getUTCDay() + 6) % 7) + 7 * n);
   const writeDay = (/** @type {number} */ time) => new Date(time).toJSON()?.slice(0, 10) ?? "";
-  return [writeDay(findStart(1 - Number(count))), writeDay(findStart(1) - 1)];
+  const end = !count && period.startsWith("last") ? 0 : 1;
+  return [writeDay(findStart(end - Number(count ?? 1))), writeDay(findStart(end) - 1)];
 }
 
 /**
@@ -94,7 +95,7 @@ export function describeRange(text) {
   const words = text.trim().toLowerCase();
   const [, count, unit = ""] = PERIOD.exec(words) ?? [];
   const names = PERIOD_UNITS[unit];
-  const chinese = names ? (count ? `最近 ${count} ${names[1]}` : names[0]) : { today: "今天", yesterday: "昨天" }[words];
+  const chinese = names ? (count ? `最近 ${count} ${names[1]}` : names[words.startsWith("last") ? 3 : 0]) : { today: "今天", yesterday: "昨天" }[words];
   if (chinese) return word(words.charAt(0).toUpperCase() + words.slice(1), chinese);
   const [from, to] = readRange(text, "UTC");
   if (from === to) return from;

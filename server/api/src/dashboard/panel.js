@@ -14,6 +14,7 @@ import { Table } from "./table.js";
  * @property {Selection[] | null} selection The current values of the parameters that its click sets.
  * @property {string[]} trail The breadcrumb; empty unless it was drilled into.
  * @property {string[]} skipped The labels of the filters that have a value, and that its chart does not read.
+ * @property {Map<string, string | number>} [table] The choices for its table, if the owner stores them.
  *
  * @typedef {object} PanelOwner
  * @property {(panel: Panel) => URLSearchParams} writeRequest
@@ -21,6 +22,7 @@ import { Table } from "./table.js";
  * @property {(panel: Panel, values: string[]) => void} handleClick
  * @property {(panel: Panel, depth: number) => void} leaveDrill
  * @property {(panel: Panel) => void} handleLoad Called when a request starts and when it ends.
+ * @property {(panel: Panel) => void} [saveTable] Called when the choices for its table change.
  */
 
 /** A pointer that moves further is dragging. */
@@ -82,7 +84,7 @@ export class Panel extends View {
     this.number = number;
     this.height = height;
     this.served = true;
-    this.table = new Table(() => this.loadIfChanged());
+    this.table = new Table(() => this.applyTable());
     this.section.prepend(this.table.element);
     this.undo = this.section.appendChild(createButton(word("Reset table", "重置表格"), () => this.resetTable()));
     this.pin = this.section.appendChild(createElement("div", { className: "board-pin", hidden: true }));
@@ -114,6 +116,7 @@ export class Panel extends View {
       this.clear();
       this.renderTrail(state.trail);
     }
+    if (state.table) this.table.restore(state.table);
     this.skipped.textContent = state.skipped.length ? word(`Not filtered by ${state.skipped.join(", ")}`, `未按${state.skipped.join("、")}筛选`) : "";
     this.state = state;
     this.adopt();
@@ -138,6 +141,12 @@ export class Panel extends View {
   resetTable() {
     this.table.options.clear();
     this.section.focus();
+    this.applyTable();
+  }
+
+  applyTable() {
+    // Before the first request, the owner is still being built.
+    if (this.requested) this.owner.saveTable?.(this);
     this.loadIfChanged();
   }
 

@@ -23,14 +23,16 @@ function startPage() {
     // A relative URL would inherit a password from the page's own, which fetch refuses.
     fetch: (url) => fetch(location.origin + url, { cache: "no-cache" }),
     describeCredential: () => ({}),
-    navigate(address) {
-      history.pushState(null, "", String(address) ? `?${address}` : location.pathname);
+    navigate(address, replace) {
+      history[replace ? "replaceState" : "pushState"](null, "", String(address) ? `?${address}` : location.pathname);
       board.setAddress(address);
     },
     openDashboard: (name, address) => location.assign(`./${encodeURIComponent(name)}.html?${address}`),
   };
-  const figures = [...main.querySelectorAll("figure")];
-  for (const row of main.querySelectorAll(".row")) row.remove();
+  /** @type {HTMLElement[]} Only those of the selected tab. */
+  const figures = [];
+  for (const figure of main.querySelectorAll("figure")) figures[Number(figure.closest("section")?.dataset.panel)] = figure;
+  for (const part of main.querySelectorAll(":scope > :not(h1)")) part.remove();
   const board = new Board(main, host, JSON.parse(description), readAddress(), figures);
   addEventListener("popstate", () => board.setAddress(readAddress()));
 }

@@ -37,8 +37,9 @@ export class Table {
   data = undefined;
   /** @type {Map<string, string | number>} The arguments that the viewer's choices add to a request. */
   options = new Map();
-  /** The last request without these arguments, and the request whose rows are shown. Both lack the width. */
-  filters = "";
+  /** @type {string | undefined} The last request without these arguments and the width. None if the choices are meant for the next one. */
+  filters = undefined;
+  /** The request whose rows are shown, without the width. */
   shown = "";
 
   /** @param {() => void} load */
@@ -63,14 +64,22 @@ export class Table {
    */
   extendRequest(request) {
     const filters = omitWidth(request);
-    if (filters !== this.filters) {
-      this.options.delete("table_offset");
-      // Other rows make other columns.
-      if (this.data?.pivot) this.options.delete("table_sort");
-    }
+    if (filters !== (this.filters ?? filters)) this.options = this.carryOptions();
     this.filters = filters;
     for (const [name, value] of this.options) request.set(name, String(value));
     return request;
+  }
+
+  /** The choices that still apply to other rows. */
+  carryOptions() {
+    // Other rows make other columns.
+    const isPivoted = this.options.get("table_pivot") ?? this.data?.pivot;
+    return new Map([...this.options].filter(([name]) => name !== "table_offset" && !(isPivoted && name === "table_sort")));
+  }
+
+  /** @param {Map<string, string | number>} options */
+  restore(options) {
+    [this.options, this.filters] = [options, undefined];
   }
 
   /** @param {Record<string, string | number | null>} options Null restores the chart's own. */

@@ -2,6 +2,7 @@
 
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { TAB_ARGUMENT } from "../../../../../server/api/src/dashboard/address.js";
 import { Board, fetchDescription } from "../../../../../server/api/src/dashboard/board.js";
 import { createConnectionError } from "../../api/error.ts";
 import { useAction, useLoad } from "../../api/hooks.ts";
@@ -11,26 +12,30 @@ import { SubscribeButton } from "../../automation/deliveries/Subscribe.tsx";
 import { common } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { preferences } from "../../preferences.ts";
-import { buildObjectHref } from "../../registry.ts";
 import { buildHref, route, useRoute } from "../../router.ts";
 import { useStore } from "../../store.ts";
 import { Button, ErrorBox, type MenuItem, Spinner, getChartOptions } from "../../ui/index.ts";
 import { AddFilterDialog } from "./AddFilterDialog.tsx";
 import { useDashboards } from "./catalog.ts";
-import { createHost, readAddress } from "./host.ts";
+import { createHost, readAddress, readFilters } from "./host.ts";
 import { t } from "./messages.ts";
 import { ShareDialog } from "./ShareDialog.tsx";
 
 const FRAME_ID = "dashboards-frame";
 
+/** The address of the dashboard or of its editor, at the current tab. */
+function buildTabHref(name: QualifiedName, view = ""): string {
+  return buildHref(["dashboards", formatName(name), view], { [TAB_ARGUMENT]: route.value.query.get(TAB_ARGUMENT) });
+}
+
 function BoardView({ name }: { name: QualifiedName }): JSX.Element {
   const root = useRef<HTMLDivElement>(null);
   useStore(preferences);
   const host = createHost("dashboard", name);
-  const [options, address] = [JSON.stringify(host.options), String(readAddress())];
+  const [options, filters] = [JSON.stringify(host.options), String(readFilters())];
   const load = () => fetchDescription(host, readAddress()).catch((error) => Promise.reject(error instanceof TypeError ? createConnectionError() : error));
   const { data: description, error, reload } = useLoad(load, [options]);
-  useEffect(() => void (error && reload()), [address]);
+  useEffect(() => void (error && reload()), [filters]);
   useEffect(() => {
     if (!description) return;
     const board = new Board(root.current!, host, description, readAddress());
@@ -44,7 +49,7 @@ function BoardView({ name }: { name: QualifiedName }): JSX.Element {
   return (
     <>
       <ErrorBox error={error} onRetry={reload} />
-      {error && address && <div class="row"><Button href={buildObjectHref("dashboard", name)}>{t.resetFilters}</Button></div>}
+      {error && filters && <div class="row"><Button href={buildTabHref(name)}>{t.resetFilters}</Button></div>}
       {!description && !error && <Spinner />}
       <div ref={root} id={FRAME_ID} class="dashboards-frame" />
     </>
@@ -58,7 +63,7 @@ export function DashboardPage({ name }: { name: QualifiedName }): JSX.Element {
   const [isAddingFilter, setAddingFilter] = useState(false);
   const saving = useAction();
   const save = (extension: string): Promise<void> => {
-    const search = new URLSearchParams([...readAddress(), ...Object.entries({ ...getChartOptions(), theme: "light", scale: "2" })]);
+    const search = new URLSearchParams([...readFilters(), ...Object.entries({ ...getChartOptions(), theme: "light", scale: "2" })]);
     return download(`${buildServerPath("dashboard", name, extension)}?${search}`, `${name.name}.${extension}`);
   };
   const menuItems = ["pdf", "png"].map((extension): MenuItem => (
@@ -70,9 +75,9 @@ export function DashboardPage({ name }: { name: QualifiedName }): JSX.Element {
   const actions = dashboard && (
     <>
       {dashboard.isOwner && isOverview && <Button icon="filter" onClick={() => setAddingFilter(true)}>{t.addFilter}</Button>}
-      <SubscribeButton kind="dashboard" name={name} filters={String(readAddress())} />
+      <SubscribeButton kind="dashboard" name={name} filters={String(readFilters())} />
       <Button icon="share" onClick={() => setSharing(true)}>{t.share}</Button>
-      {dashboard.isOwner && <Button icon="edit" href={buildHref(["dashboards", formatName(name), "edit"])}>{common.edit}</Button>}
+      {dashboard.isOwner && <Button icon="edit" href={buildTabHref(name, "edit")}>{common.edit}</Button>}
     </>
   );
   return (

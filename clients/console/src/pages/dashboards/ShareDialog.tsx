@@ -13,12 +13,12 @@ import { getLanguage, getTimeZone } from "../../preferences.ts";
 import { changeHref, navigate } from "../../router.ts";
 import { Button, CheckboxField, Dialog, ErrorBox, Field, Form, Notice, SelectField, ServerNotices, SqlCode, showToast } from "../../ui/index.ts";
 import type { DashboardInfo } from "./catalog.ts";
-import { createHost, readAddress } from "./host.ts";
+import { createHost, readFilters } from "./host.ts";
 import { Links } from "./Links.tsx";
 import { t } from "./messages.ts";
 
 function writeStatement(dashboard: DashboardInfo, validFor: string, free: string[]): string {
-  const address = removeDrills(readAddress());
+  const address = removeDrills(readFilters());
   address.set("locale", getLanguage());
   address.set("timezone", getTimeZone());
   // Only separators are escaped, so that the statement stays readable.
@@ -34,7 +34,7 @@ function CopyField({ label, value }: { label: string; value: string }): JSX.Elem
 
 /** For each filter, the charts that a link would show without it. The server's description also covers charts that the role cannot list. */
 function SkippedCharts({ dashboard }: { dashboard: DashboardInfo }): JSX.Element {
-  const { data } = useLoad(() => fetchDescription(createHost("dashboard", dashboard), readAddress()), [], { ignoresWrites: true });
+  const { data } = useLoad(() => fetchDescription(createHost("dashboard", dashboard), readFilters()), [], { ignoresWrites: true });
   const steps = data?.rows.flatMap(({ panels }) => panels.flatMap((panel) => panel.steps ?? [])) ?? [];
   return (
     <>
@@ -48,7 +48,7 @@ function SkippedCharts({ dashboard }: { dashboard: DashboardInfo }): JSX.Element
 
 export function ShareDialog({ dashboard, onClose }: { dashboard: DashboardInfo; onClose: () => void }): JSX.Element {
   const [validFor, setValidFor] = useState("7 days");
-  const [free, setFree] = useState(() => dashboard.parameters.map(({ name }) => name).filter((name) => !readAddress().has(name)));
+  const [free, setFree] = useState(() => dashboard.parameters.map(({ name }) => name).filter((name) => !readFilters().has(name)));
   const [created, setCreated] = useState<{ statement: string; link: string; notices: ServerNotice[] }>();
   const signing = useAction();
   const statement = writeStatement(dashboard, validFor, free);

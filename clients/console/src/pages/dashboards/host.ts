@@ -1,5 +1,6 @@
 // Connects the script of the server's own dashboard pages to the console's login, router and preferences.
 
+import { removeView } from "../../../../../server/api/src/dashboard/address.js";
 import type { Host } from "../../../../../server/api/src/dashboard/board.js";
 import { SqlError } from "../../api/error.ts";
 import { buildServerPath, credential, getTenant, request } from "../../api/http.ts";
@@ -11,9 +12,14 @@ import { getChartOptions } from "../../ui/index.ts";
 /** The query parameters that belong to the console. */
 const OWN_PARAMETERS = ["tenant", "tab"];
 
-/** The filters and drills in the current address. */
+/** The filters and drills in the current address, its tab, and the views of its tables. */
 export function readAddress(): URLSearchParams {
   return new URLSearchParams([...route.value.query].filter(([name]) => !OWN_PARAMETERS.includes(name)));
+}
+
+/** Only the filters and drills, so that a file or a link has all tabs. */
+export function readFilters(): URLSearchParams {
+  return removeView(readAddress());
 }
 
 /** Unlike `buildHref`, it keeps an empty value, which means NULL. */
@@ -37,7 +43,7 @@ export function createHost(kind: "chart" | "dashboard", name: QualifiedName): Ho
     options: getChartOptions(),
     fetch: fetchPage,
     describeCredential: () => ({ token: credential.accessToken }),
-    navigate: (address) => navigate(appendAddress(buildObjectHref(kind, name), address)),
+    navigate: (address, replace) => navigate(appendAddress(buildObjectHref(kind, name), address), { replace }),
     openDashboard: (target, address) => navigate(appendAddress(buildObjectHref("dashboard", parseName(target)), address)),
   };
 }
