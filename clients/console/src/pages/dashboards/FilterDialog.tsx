@@ -15,7 +15,7 @@ import { t } from "./messages.ts";
 import { listUnfilteredParameters } from "./reach.ts";
 
 const TYPES = ["text", "date", "timestamptz", "integer", "numeric", "boolean"];
-const PERIODS = ["today", "yesterday", "last 7 days", "last 30 days", "last 90 days", "last 12 months", "this week", "this month", "this quarter", "this year"];
+const PERIODS = ["today", "yesterday", "last 7 days", "last 30 days", "last 90 days", "last 12 months", "this week", "this month", "this quarter", "this year", "last week", "last month", "last quarter", "last year"];
 
 interface FieldsProps {
   filter: Parameter;
