@@ -278,7 +278,7 @@ class SingleSignOnTest(SecuredTest):
             page = self.open("account?sso=corp", scheme="https")
             self.log_in_at_provider(page)
         expect(find_rows(page, "Sessions")).to_have_count(2)
-        expect(page.get_by_role("heading", level=2)).to_have_text(["Sessions", "Shared links"])
+        expect(page.get_by_role("heading", level=2)).to_have_text(["Sessions", "Shared links", "Subscriptions"])
         click(page, "End all others")
         confirm(page, "End")
         expect(find_rows(page, "Sessions")).to_have_text([re.compile("This session")])

@@ -28,8 +28,6 @@ export interface Caller extends Abilities {
   roles: string[];
   /** The user at an identity provider; null for other logins. */
   subject: string | null;
-  /** A session with claims may not end sessions, or manage links and subscriptions. */
-  hasClaims: boolean;
   /** True while the server lets this machine in without a password. */
   isTrusted: boolean;
 }
@@ -121,7 +119,7 @@ export async function resumeLogin(): Promise<void> {
   if (route.value.query.has("resume")) navigate(sessionStorage.getItem(RETURN_KEY) ?? buildHref([]), { replace: true });
   navigate(changeHref({ tenant: me.tenant === DEFAULT_TENANT ? null : me.tenant, sso: null }), { replace: true });
   const [abilities] = (await query<Abilities>(ABILITIES)).rows;
-  caller.set({ ...abilities, user: me.user, tenant: me.tenant, roles: me.roles, subject: me.subject, hasClaims: Object.keys(me.claims ?? {}).length > 0, isTrusted });
+  caller.set({ ...abilities, user: me.user, tenant: me.tenant, roles: me.roles, subject: me.subject, isTrusted });
   isLoginNeeded.set(false);
 }
 

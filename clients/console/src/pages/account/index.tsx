@@ -11,14 +11,14 @@ import { Deliveries, Links } from "./sharing.tsx";
 
 export default function Account(): JSX.Element {
   // A user of an identity provider may not change the credentials of the role that it shares.
-  const { user, subject, hasClaims, isTrusted } = getCaller();
+  const { user, subject, isTrusted } = getCaller();
   return (
     <PageLayout title={common.pages.account} description={subject ? t.external(subject, user) : user}>
       {!subject && <div class="columns"><Password />{!isTrusted && <SecondFactor />}</div>}
       <Sessions />
       {!subject && <Keys />}
       <Links />
-      {!hasClaims && <Deliveries />}
+      <Deliveries />
     </PageLayout>
   );
 }
