@@ -2,11 +2,12 @@
 
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import { TAB_ARGUMENT } from "../../../../../server/api/src/dashboard/address.js";
 import { useLiveQuery } from "../../api/hooks.ts";
 import { type QualifiedName, displayName, formatName, parseName } from "../../api/quote.ts";
 import { common } from "../../i18n/index.ts";
-import { buildObjectHref, buildPageHref } from "../../registry.ts";
-import { navigate, useQueryParam } from "../../router.ts";
+import { buildPageHref } from "../../registry.ts";
+import { buildHref, navigate, useQueryParam } from "../../router.ts";
 import { EmptyState, Loaded, NameField, Notice, PageLayout, SelectField, StatementForm, TextField, showToast } from "../../ui/index.ts";
 import { useUnsaved } from "../../ui/unsaved.tsx";
 import { isSameName, useCharts, useDashboards } from "./catalog.ts";
@@ -15,6 +16,8 @@ import { FilterList } from "./FilterList.tsx";
 import { Layout } from "./Layout.tsx";
 import { t } from "./messages.ts";
 import { isRead } from "./reach.ts";
+import { TabEditor } from "./TabEditor.tsx";
+import { type Tabbed, findEmptyTab, listRows, putRows } from "./tabs.ts";
 import { appendTile } from "./tiles.ts";
 
 function Settings({ draft, isNew, onChange }: { draft: Draft; isNew: boolean; onChange: (changes: Partial<Draft>) => void }): JSX.Element {
@@ -30,21 +33,31 @@ function Settings({ draft, isNew, onChange }: { draft: Draft; isNew: boolean; on
 }
 
 function Editor({ saved }: { saved: Draft | null }): JSX.Element {
-  const { draft, update: change, forget, notice } = useUnsaved(`dashboard ${saved ? formatName(saved) : ""}`, saved, createDraft);
+  const { draft: stored, update: change, forget, notice } = useUnsaved(`dashboard ${saved ? formatName(saved) : ""}`, saved, createDraft);
+  // The editor changes no option, so a move to another folder meanwhile stays. A draft from an earlier release has no `tabs`.
+  const draft = { ...stored, options: saved?.options ?? {}, tabs: stored.tabs ?? [] };
   const charts = useCharts().data;
+  const [wanted, select] = useQueryParam(TAB_ARGUMENT);
+  const tab = draft.tabs.includes(wanted) ? wanted : draft.tabs.at(0);
+  const changeTabs = (changed: Tabbed | null, shown = ""): void => {
+    if (changed) change(changed);
+    select(shown);
+  };
   // Explore names a chart to append.
   const [added, setAdded] = useQueryParam("add");
   useEffect(() => {
     if (!added) return;
     const chart = parseName(added);
-    const isShown = draft.rows.some(({ panels }) => panels.some((panel) => isSameName(panel.chart, chart)));
-    if (!isShown) change({ rows: appendTile(draft.rows, draft.rows.length, { chart }) });
+    const [rows, holder] = [listRows(draft, tab), draft.rows.find(({ panels }) => panels.some((panel) => isSameName(panel.chart, chart)))];
+    if (holder) select(holder.tab ?? "");
+    else change(putRows(draft, tab, appendTile(rows, rows.length, { chart })));
     setAdded("");
   }, [added]);
   const hasUnread = draft.rows.length > 0 && draft.parameters.some((parameter) => !isRead(parameter, draft, charts ?? []));
+  const emptyTab = findEmptyTab(draft);
   const leave = (target: QualifiedName | null): void => {
     forget();
-    navigate(target ? buildObjectHref("dashboard", target) : buildPageHref("dashboards"));
+    navigate(target ? buildHref(["dashboards", formatName(target)], { [TAB_ARGUMENT]: tab }) : buildPageHref("dashboards"));
   };
   const finish = (): void => {
     showToast(t.saved);
@@ -55,10 +68,12 @@ function Editor({ saved }: { saved: Draft | null }): JSX.Element {
       {notice}
       <Settings draft={draft} isNew={!saved} onChange={change} />
       <FilterList draft={draft} charts={charts ?? []} onChange={change} />
-      <Layout draft={draft} saved={saved} charts={charts} onChange={(rows) => change({ rows })} />
+      <TabEditor draft={draft} tab={tab} onChange={changeTabs} />
+      <Layout draft={draft} tab={tab} saved={saved} charts={charts} onChange={change} />
       <div class="dashboards-save">
         <StatementForm statement={writeStatement(draft, !saved)} submitLabel={common.save} disabled={hasUnread} onDone={finish} onCancel={() => leave(saved)}>
           {hasUnread && <Notice tone="danger">{t.cannotSaveUnread}</Notice>}
+          {emptyTab && emptyTab !== tab && <Notice tone="warning">{t.cannotSaveEmpty(emptyTab)}</Notice>}
         </StatementForm>
       </div>
     </>

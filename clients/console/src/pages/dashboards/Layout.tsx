@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { displayName } from "../../api/quote.ts";
 import { common } from "../../i18n/index.ts";
-import { Button, Dialog, EmptyState, Icon } from "../../ui/index.ts";
+import { Button, Dialog, EmptyState, Icon, showToast } from "../../ui/index.ts";
 import { type ChartInfo, type PanelInfo, type RowInfo, computeShares } from "./catalog.ts";
 import { ClickDialog, describeClick } from "./ClickDialog.tsx";
 import type { Draft } from "./draft.ts";
@@ -13,6 +13,7 @@ import { t } from "./messages.ts";
 import { NoCharts } from "./Overview.tsx";
 import { Picker, type PickerItem } from "./Picker.tsx";
 import { usePreview } from "./Preview.tsx";
+import { type Tabbed, listRows, putRows, sendTile } from "./tabs.ts";
 import { TextDialog } from "./Text.tsx";
 import {
   DEFAULT_HEIGHT, HEIGHT_MAX, type Origin, type Place, appendTile, changeTile, findNextPlace, hasRoom, listWidths, moveTile, removeTile, resizeRow, resizeTile,
@@ -56,13 +57,16 @@ function Edge({ label, isVertical, value, resize, onTry, onChange }: EdgeProps):
 
 interface LayoutProps {
   draft: Draft;
+  /** The one whose tiles are shown, if the draft has tabs. */
+  tab?: string;
   saved: Draft | null;
   charts?: ChartInfo[];
-  onChange: (rows: RowInfo[]) => void;
+  onChange: (changed: Tabbed) => void;
 }
 
-export function Layout({ draft, saved, charts, onChange }: LayoutProps): JSX.Element {
-  const { rows } = draft;
+export function Layout({ draft, tab, saved, charts, onChange: changeDraft }: LayoutProps): JSX.Element {
+  const rows = listRows(draft, tab);
+  const onChange = (changed: RowInfo[]): void => changeDraft(putRows(draft, tab, changed));
   const root = useRef<HTMLElement>(null);
   const renderPreview = usePreview(draft, saved, charts);
   const [resized, setResized] = useState<RowInfo[]>();
@@ -71,6 +75,7 @@ export function Layout({ draft, saved, charts, onChange }: LayoutProps): JSX.Ele
   const [pickingRow, setPickingRow] = useState<number>();
   // A place below the last row is a new text.
   const [edited, setEdited] = useState<Origin>();
+  const [sent, setSent] = useState<Origin>();
   // A tile that changes its row becomes a new element, which must get the focus back.
   useLayoutEffect(() => {
     if (moved) root.current!.querySelectorAll(".dashboards-row")[moved.row].querySelectorAll<HTMLElement>(".dashboards-grip")[moved.position].focus();
@@ -95,6 +100,7 @@ export function Layout({ draft, saved, charts, onChange }: LayoutProps): JSX.Ele
     if (changed) onChange(changed);
     setPickingRow(undefined);
     setEdited(undefined);
+    setSent(undefined);
   };
 
   const renderTile = (row: RowInfo, origin: Origin): JSX.Element => {
@@ -114,6 +120,7 @@ export function Layout({ draft, saved, charts, onChange }: LayoutProps): JSX.Ele
           {tile.chart
             ? <Button variant="quiet" isSmall icon="settings" label={`${t.onClick} · ${describeClick(tile.onClick)}`} onClick={() => setEdited(origin)} />
             : <Button variant="quiet" isSmall icon="edit" label={common.edit} onClick={() => setEdited(origin)} />}
+          {draft.tabs.length > 1 && <Button variant="quiet" isSmall icon="share" label={t.moveToTab} onClick={() => setSent(origin)} />}
           <Button variant="quiet" isSmall icon="close" label={common.remove} onClick={() => onChange(removeTile(rows, origin))} />
         </header>
         {/* The chart is drawn again only once the drag has ended. */}
@@ -125,7 +132,7 @@ export function Layout({ draft, saved, charts, onChange }: LayoutProps): JSX.Ele
     );
   };
   const renderRow = (row: RowInfo, index: number): JSX.Element => (
-    <div class="dashboards-row" role="group" aria-label={t.row(index + 1)}>
+    <div key={`${index} ${tab}`} class="dashboards-row" role="group" aria-label={t.row(index + 1)}>
       {row.panels.map((_, position) => renderTile(row, { row: index, position }))}
       <div class="dashboards-row-actions">
         <Button variant="quiet" isSmall icon="plus" label={t.addToRow} disabled={!hasRoom(row)} onClick={() => setPickingRow(index)} />
@@ -139,10 +146,18 @@ export function Layout({ draft, saved, charts, onChange }: LayoutProps): JSX.Ele
   const offerChart = ({ schema, name, comment }: ChartInfo): PickerItem => (
     { icon: "chart", label: displayName({ schema, name }), note: comment ?? "", onPick: () => close(appendTile(rows, pickingRow!, { chart: { schema, name } })) }
   );
+  const send = (target: string): void => {
+    changeDraft(sendTile(draft, tab, sent!, target));
+    showToast(t.movedToTab(target));
+    close();
+    // The button that opened the dialog leaves with its tile.
+    setTimeout(() => root.current?.focus({ preventScroll: true }));
+  };
+  const offerTab = (name: string): PickerItem => ({ icon: "dashboards", label: name, note: "", onPick: () => send(name) });
   const editedTile = edited && rows[edited.row]?.panels[edited.position];
   return (
-    <section ref={root} class="dashboards-layout" aria-label={t.preview}>
-      {rows.length === 0 ? <EmptyState icon="dashboards" title={t.emptyPreview} /> : <p class="muted">{t.layoutHint}</p>}
+    <section ref={root} class="dashboards-layout" aria-label={t.preview} tabIndex={-1}>
+      {rows.length === 0 ? <EmptyState icon="dashboards" title={t.emptyPreview} text={tab && t.cannotSaveEmpty(tab)} /> : <p class="muted">{t.layoutHint}</p>}
       {(resized ?? rows).map(renderRow)}
       <div class="row">
         <Button icon="chart" onClick={() => setPickingRow(rows.length)}>{t.addChart}</Button>
@@ -152,6 +167,7 @@ export function Layout({ draft, saved, charts, onChange }: LayoutProps): JSX.Ele
       {dragged && <div class="dashboards-drop" style={writePixels(dragged.drop.line)} />}
       {dragged && <div class="dashboards-ghost truncate" style={writePixels({ left: dragged.x, top: dragged.y })}>{nameTile(dragged.tile)}</div>}
       {pickingRow !== undefined && <Dialog title={t.pickChart} onClose={() => close()}><Picker items={charts?.map(offerChart)} empty={<NoCharts />} /></Dialog>}
+      {sent && <Dialog title={t.moveToTab} onClose={() => close()}><Picker items={draft.tabs.filter((name) => name !== tab).map(offerTab)} /></Dialog>}
       {edited && (editedTile?.chart
         ? <ClickDialog clause={editedTile.onClick} draft={draft} charts={charts ?? []} onClose={() => close()} onChange={(onClick) => onChange(changeTile(rows, edited, { onClick }))} />
         : <TextDialog initial={editedTile?.text ?? ""} onClose={() => close()}

@@ -13,7 +13,7 @@ export interface PickerItem {
 }
 
 /** `items` is absent while they load. */
-export function Picker({ items, empty }: { items?: PickerItem[]; empty: JSX.Element }): JSX.Element {
+export function Picker({ items, empty }: { items?: PickerItem[]; empty?: JSX.Element }): JSX.Element {
   const [search, setSearch] = useState("");
   const found = items?.filter(({ label, note }) => `${label} ${note}`.toLowerCase().includes(search.trim().toLowerCase()));
   return (

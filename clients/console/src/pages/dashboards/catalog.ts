@@ -1,5 +1,6 @@
 // What the catalog reports about charts and dashboards.
 
+import { listTabs } from "../../../../../server/api/src/dashboard/address.js";
 import { type Loading, useLoad } from "../../api/hooks.ts";
 import type { QualifiedName } from "../../api/quote.ts";
 import { query } from "../../api/sql.ts";
@@ -51,6 +52,7 @@ export interface PanelInfo {
 }
 
 export interface RowInfo {
+  tab?: string | null;
   height: number | null;
   panels: PanelInfo[];
 }
@@ -66,6 +68,8 @@ export interface DashboardInfo extends QualifiedName {
   timeZone: string;
   searchPath: string[];
   parameters: Parameter[];
+  /** Empty without tabs. Only in a draft can one have no rows. */
+  tabs: string[];
   rows: RowInfo[];
 }
 
@@ -82,16 +86,16 @@ SELECT dashboard_id AS id, parameter AS name, type, coalesce(default_value, '') 
 FROM sys.dashboard_parameters ${FILTER} ORDER BY position`;
 
 const PANELS = `
-SELECT dashboard_id AS id, row_number AS number, chart_schema AS schema, chart AS name, text, width, height, coalesce(on_click, '') AS "onClick"
+SELECT dashboard_id AS id, row_number AS number, tab, chart_schema AS schema, chart AS name, text, width, height, coalesce(on_click, '') AS "onClick"
 FROM sys.dashboard_panels ${FILTER} ORDER BY row_number, position`;
 
 type Keyed<T> = T & { id: number };
-type PanelRow = QualifiedName & Omit<PanelInfo, "chart"> & { number: number; height: number | null };
+type PanelRow = QualifiedName & Omit<PanelInfo, "chart"> & Omit<RowInfo, "panels"> & { number: number };
 
 function groupRows(panels: PanelRow[]): RowInfo[] {
   const rows: RowInfo[] = [];
-  for (const { number, height, schema, name, text, width, onClick } of panels) {
-    (rows[number - 1] ??= { height, panels: [] }).panels.push({ chart: text === null ? { schema, name } : null, text, width, onClick });
+  for (const { number, tab, height, schema, name, text, width, onClick } of panels) {
+    (rows[number - 1] ??= { tab, height, panels: [] }).panels.push({ chart: text === null ? { schema, name } : null, text, width, onClick });
   }
   return rows;
 }
@@ -108,6 +112,7 @@ export function useDashboards(only?: QualifiedName): Loading<DashboardInfo[]> {
     return dashboards.rows.map((dashboard) => ({
       ...dashboard,
       parameters: parameters.rows.filter(({ id }) => id === dashboard.id),
+      tabs: listTabs(panels.rows.filter(({ id }) => id === dashboard.id)),
       rows: groupRows(panels.rows.filter(({ id }) => id === dashboard.id)),
     }));
   };

@@ -4,12 +4,13 @@ import { quoteIdentifier, quoteLiteral, quoteName } from "../../api/quote.ts";
 import { getTimeZone } from "../../preferences.ts";
 import { proposeName } from "../../ui/index.ts";
 import { type DashboardInfo, type Parameter, type RowInfo, nameRelation } from "./catalog.ts";
+import { findEmptyTab, listRows } from "./tabs.ts";
 
 export type Draft = DashboardInfo;
 
 export function createDraft(): Draft {
   const settings = { refresh: "on change", options: {}, timeZone: getTimeZone(), searchPath: [] };
-  return { ...proposeName(), ...settings, title: "", comment: null, isOwner: true, parameters: [], rows: [] };
+  return { ...proposeName(), ...settings, title: "", comment: null, isOwner: true, parameters: [], tabs: [], rows: [] };
 }
 
 /** Replaces the filter of the same name, or else appends it. */
@@ -41,9 +42,14 @@ function writeRow({ height, panels }: RowInfo): string {
   return `ROW (${written.join(", ")})${height ? ` HEIGHT ${height}` : ""}`;
 }
 
+function writeLayout(draft: Draft): string {
+  if (draft.tabs.length === 0) return draft.rows.map(writeRow).join(",\n");
+  return draft.tabs.map((tab) => `TAB ${quoteLiteral(tab)} (\n  ${listRows(draft, tab).map(writeRow).join(",\n  ")}\n)`).join(",\n");
+}
+
 /** Null while the draft is incomplete. */
 export function writeStatement(draft: Draft, isNew: boolean): string | null {
-  if (!draft.name.trim() || draft.rows.length === 0) return null;
+  if (!draft.name.trim() || draft.rows.length === 0 || findEmptyTab(draft)) return null;
   const options = Object.entries({ ...draft.options, title: draft.title }).filter(([, value]) => value);
   const parameters = draft.parameters.length > 0 ? ` (\n  ${draft.parameters.map(writeParameter).join(",\n  ")}\n)` : "";
   const lines = [
@@ -53,7 +59,7 @@ export function writeStatement(draft: Draft, isNew: boolean): string | null {
     `CREATE ${isNew ? "" : "OR REPLACE "}DASHBOARD ${quoteName(draft)}${parameters}`,
     draft.refresh && (draft.refresh === "on change" ? "REFRESH ON CHANGE" : `REFRESH EVERY ${quoteLiteral(draft.refresh)}`),
     options.length > 0 && `WITH (${options.map(([name, value]) => `${quoteIdentifier(name)} = ${quoteLiteral(value)}`).join(", ")})`,
-    `AS\n${draft.rows.map(writeRow).join(",\n")}`,
+    `AS\n${writeLayout(draft)}`,
   ];
   return lines.filter(Boolean).join("\n");
 }

@@ -28,6 +28,14 @@ export const en = {
   placed: (row: number, position: number) => `Row ${row}, place ${position}`,
   addText: "Add text", text: "Text", textHint: "Markdown: ## Heading, **bold**, *italic*, - list, [link](https://example.com)",
 
+  addTab: "Add tab", newTabName: "Name of the new tab", firstTabName: "Name of the tab for the existing tiles", firstTab: "Main",
+  editTab: "Edit tab", renameTab: "Rename tab", moveTabLeft: "Move left", moveTabRight: "Move right",
+  tabExists: "Each tab needs a name of its own.", tabTooLong: (length: number) => `A name can have up to ${length} characters.`,
+  removeTab: "Remove tab", removeTabText: (tab: string, other: string) => `The tiles of “${tab}” can move to “${other}”.`,
+  keepTiles: "Move the tiles", removeTiles: "Remove the tiles too",
+  moveToTab: "Move to another tab", movedToTab: (tab: string) => `Moved to “${tab}”`,
+  cannotSaveEmpty: (tab: string) => `The tab “${tab}” is empty. To save the dashboard, give it a tile or remove it.`,
+
   filters: "Filters", addFilter: "Add filter", filter: "Filter", pickColumn: "Choose a column to filter by",
   noColumns: "No column is left to filter by", otherParameter: "Another parameter…", filterAdded: (label: string) => `Added the filter “${label}”`,
   kinds: { text: "List of values", number: "Range of numbers", time: "Range of dates" },

@@ -29,6 +29,14 @@ export const zh: typeof en = {
   placed: (row, position) => `第 ${row} 行，第 ${position} 个`,
   addText: "添加文字", text: "文字", textHint: "Markdown：## 标题、**粗体**、*斜体*、- 列表、[链接](https://example.com)",
 
+  addTab: "添加标签页", newTabName: "新标签页的名称", firstTabName: "现有卡片所在标签页的名称", firstTab: "主要内容",
+  editTab: "编辑标签页", renameTab: "重命名标签页", moveTabLeft: "左移", moveTabRight: "右移",
+  tabExists: "标签页的名称不能重复。", tabTooLong: (length) => `名称最多 ${length} 个字符。`,
+  removeTab: "移除标签页", removeTabText: (tab, other) => `“${tab}”中的卡片可以移到“${other}”。`,
+  keepTiles: "移动卡片", removeTiles: "连同卡片一起移除",
+  moveToTab: "移到其他标签页", movedToTab: (tab) => `已移到“${tab}”`,
+  cannotSaveEmpty: (tab) => `标签页“${tab}”是空的。请为它添加卡片或将其移除，才能保存仪表板。`,
+
   filters: "筛选条件", addFilter: "添加筛选条件", filter: "筛选条件", pickColumn: "选择要筛选的列",
   noColumns: "没有其他可筛选的列", otherParameter: "其他参数…", filterAdded: (label) => `已添加筛选条件“${label}”`,
   kinds: { text: "值列表", number: "数值范围", time: "日期范围" },
