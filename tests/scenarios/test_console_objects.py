@@ -35,6 +35,7 @@ class ObjectsTest(ConsoleTest):
             page.get_by_role("option", name=title).click()
             expect(page.get_by_role("heading", name=title, level=1)).to_be_visible()
         click(page, "Favourite")
+        expect(page.get_by_role("button", name="Favourite", pressed=True)).to_be_visible()
         click(page, "Home", "link")
         page.reload()
         favourites = page.get_by_role("region", name="Favourites")

@@ -10,6 +10,7 @@ export const en = {
     report: "Report", segment: "Segment", entity: "Entity", campaign: "Campaign", model: "Model", alert: "Alert",
     probe: "Probe", channel: "Channel", template: "Template", secret: "Secret", schedule: "Schedule", endpoint: "Endpoint",
     page: "Page", pipeline: "Pipeline", subscription: "Subscription", expectation: "Expectation", metrics: "Metrics", delivery: "Delivery",
+    query: "Saved query",
   },
 
   restored: "Your unsaved changes were restored.", discard: "Discard them",
@@ -40,6 +41,7 @@ export const en = {
   pageFailed: "This page could not be shown", reloadPage: "Reload the page",
 
   overview: "Overview", sql: "SQL", history: "History", grants: "Grants", duplicate: "Make a copy", favourite: "Favourite",
+  folder: "Folder", moveToFolder: "Move to folder…", move: "Move", folderHint: "A slash nests folders, as in Sales/Weekly. Leave it empty for no folder.",
   objectNotFound: (name: string) => `“${name}” was not found`,
   objectNotFoundText: "It may have been dropped or renamed, or your role may not see it.",
   version: (number: string) => `Version ${number}`, currentVersion: "Current", restore: "Restore", noHistory: "No changes are recorded",

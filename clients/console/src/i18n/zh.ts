@@ -12,6 +12,7 @@ export const zh: typeof en = {
     report: "报表", segment: "分群", entity: "实体", campaign: "营销活动", model: "模型", alert: "告警",
     probe: "探测", channel: "通知渠道", template: "模板", secret: "密钥", schedule: "定时任务", endpoint: "接口",
     page: "页面", pipeline: "管道", subscription: "订阅", expectation: "质量规则", metrics: "指标集", delivery: "消息订阅",
+    query: "已保存的查询",
   },
 
   restored: "已恢复你未保存的修改。", discard: "放弃修改",
@@ -42,6 +43,7 @@ export const zh: typeof en = {
   pageFailed: "无法显示此页面", reloadPage: "重新加载页面",
 
   overview: "概览", sql: "SQL", history: "历史", grants: "权限", duplicate: "创建副本", favourite: "收藏",
+  folder: "文件夹", moveToFolder: "移到文件夹…", move: "移动", folderHint: "用斜杠分层，例如“销售/每周”。留空则不放入文件夹。",
   objectNotFound: (name) => `未找到“${name}”`,
   objectNotFoundText: "它可能已被删除或重命名，也可能是你的角色无权查看。",
   version: (number) => `版本 ${number}`, currentVersion: "当前", restore: "恢复", noHistory: "暂无变更记录",

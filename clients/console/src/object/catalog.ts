@@ -18,9 +18,12 @@ export interface CatalogObject extends QualifiedName {
   definition?: string;
   timeZone?: string;
   searchPath?: string[];
+  /** Only a chart, dashboard or report can be in one. */
+  folder?: string | null;
 }
 
 export type ListedObject = Pick<CatalogObject, "kind" | "schema" | "name" | "comment"> & {
+  id: string;
   /** The one that a dashboard or report shows, if it has one. */
   title: string | null;
 };
@@ -31,10 +34,10 @@ export const RELATION_KIND = `CASE WHEN c.oid IN (SELECT oid FROM sys.metric_vie
 
 /** Everything that the role can use, as `ListedObject`. */
 export const ALL_OBJECTS = `
-SELECT kind, schema_name::text AS schema, name::text AS name, comment, title FROM sys.objects
-LEFT JOIN (SELECT dashboard_id::int8 AS id, title FROM sys.dashboards UNION ALL SELECT report_id::int8, nullif(title, name::text) FROM sys.reports) titles ON id = object_id
+SELECT kind, schema_name::text AS schema, name::text AS name, comment, title, object_id::int8 AS id FROM sys.objects
+LEFT JOIN (SELECT dashboard_id::int8 AS titled, title FROM sys.dashboards UNION ALL SELECT report_id::int8, nullif(title, name::text) FROM sys.reports) titles ON titled = object_id
 UNION ALL
-SELECT ${RELATION_KIND}, n.nspname::text, c.relname::text, obj_description(c.oid, 'pg_class'), NULL
+SELECT ${RELATION_KIND}, n.nspname::text, c.relname::text, obj_description(c.oid, 'pg_class'), NULL, c.oid::int8
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 WHERE ${USER_SCHEMAS} AND c.relkind IN ('r', 'p', 'v') AND has_any_column_privilege(c.oid, 'SELECT')
   AND c.oid NOT IN (SELECT object_id FROM sys.objects)
@@ -47,10 +50,14 @@ SELECT c.oid::int8 AS id, ${RELATION_KIND} AS kind,
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 WHERE c.relkind IN ('r', 'p', 'v', 'm') AND n.nspname = $1 AND c.relname = $2`;
 
+/** A FROM item with the `id` and `folder` of everything that can be in one. */
+export const FOLDERS = `(SELECT chart_id::int8 AS id, folder FROM sys.charts UNION ALL SELECT dashboard_id::int8, folder FROM sys.dashboards
+  UNION ALL SELECT report_id::int8, folder FROM sys.reports) folders`;
+
 const OBJECTS = `
 SELECT object_id::int8 AS id, kind, schema_name AS schema, name, owner, comment, privileges, pg_has_role(owner, 'USAGE') AS "isOwner",
-       definition, time_zone AS "timeZone", search_path AS "searchPath"
-FROM sys.objects WHERE schema_name = $1 AND name = $2 AND kind = $3`;
+       definition, time_zone AS "timeZone", search_path AS "searchPath", folder
+FROM sys.objects LEFT JOIN ${FOLDERS} ON id = object_id WHERE schema_name = $1 AND name = $2 AND kind = $3`;
 
 export function isRelation(kind: string): boolean {
   return kind === "table" || kind === "view" || kind === "materialized view";

@@ -13,8 +13,9 @@ import { navigate } from "../router.ts";
 import { Badge, Button, Card, EmptyState, ErrorBox, Loaded, NameField, SqlCode, StatementDialog, proposeName } from "../ui/index.ts";
 import { type CatalogObject, writeSettings } from "./catalog.ts";
 import { cutName } from "./columns.ts";
+import { writeMove } from "./folders.tsx";
 
-/** A copy of these sends and computes nothing. */
+/** A copy of these sends and computes nothing. They are also the kinds that have folders. */
 export const COPIED_KINDS = ["chart", "dashboard", "report"];
 /** Replacing these neither trains, loads nor enrols anything. */
 const RESTORED_KINDS = [...COPIED_KINDS, "alert", "schedule", "segment"];
@@ -28,6 +29,13 @@ function writeAgain(object: CatalogObject, sql: string, scope: "SET" | "SET LOCA
   // The server leaves out a schema that the console's search path finds, but the object's own path may not.
   const rest = (tokens[0]?.text === "." ? tokens.slice(2) : tokens).map(({ text }) => text).join("");
   return `${writeSettings(object, scope)}CREATE ${copy ? "" : "OR REPLACE "}${kind} ${quoteName(copy ?? object)}${rest}`;
+}
+
+/** The object stays in its folder, whichever one the earlier version names. */
+function writeRestore(object: CatalogObject, sql: string): string {
+  const folder = /^ {2}WITH \((?:[^'\n]|'[^']*')*?\bfolder = '((?:[^']|'')*)'/m.exec(sql)?.[1].replaceAll("''", "'");
+  // The line break ends a trailing comment.
+  return writeAgain(object, sql, "SET LOCAL") + (folder === (object.folder ?? undefined) ? "" : `\n;\n${writeMove(object, object.folder)}`);
 }
 
 export function Definition({ object }: { object: CatalogObject }): JSX.Element {
@@ -70,7 +78,7 @@ export function Versions({ object, showsEmpty }: { object: CatalogObject; showsE
       </Loaded>
       {restored && (
         <StatementDialog title={common.version(restored.definition_version)} submitLabel={common.restore} onClose={() => setRestored(undefined)}
-          statement={writeAgain(object, restored.definition, "SET LOCAL")} />
+          statement={writeRestore(object, restored.definition)} />
       )}
     </>
   );

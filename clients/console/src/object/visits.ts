@@ -1,14 +1,19 @@
-// The objects that the user has opened lately or marked as favourites, for Home and the search.
+// The objects that the user has opened lately in this browser, or marked as favourites in any, for Home and the search.
 
+import { type Loading, useLoad } from "../api/hooks.ts";
 import { buildCallerKey } from "../api/login.ts";
+import { loadPreferences, setPreference, usePreferences } from "../api/preferences.ts";
 import type { QualifiedName } from "../api/quote.ts";
+import { query } from "../api/sql.ts";
 import { loadStored, saveStored } from "../store.ts";
+import { ALL_OBJECTS, type ListedObject } from "./catalog.ts";
 
 export interface Visit extends QualifiedName {
   kind: string;
 }
 
 const VISITS_MAX = 30;
+const FAVOURITE = "console.favourite.";
 
 function identify({ kind, schema, name }: Visit): string {
   return JSON.stringify([kind, schema, name]);
@@ -20,15 +25,24 @@ export function recordVisit(visit: Visit): void {
   saveStored(key, [...new Set([identify(visit), ...loadStored<string[]>(key, [])])].slice(0, VISITS_MAX));
 }
 
-export function setFavourite(object: Visit, isOn: boolean): void {
-  const key = buildCallerKey("favourites");
-  const others = loadStored<string[]>(key, []).filter((other) => other !== identify(object));
-  saveStored(key, isOn ? [...others, identify(object)] : others);
+export function setFavourite({ id }: { id: number | string }, isOn: boolean): Promise<void> {
+  return setPreference(FAVOURITE + id, isOn || null);
 }
 
-export function listFavourites<T extends Visit>(objects: T[]): T[] {
-  const favourites = loadStored<string[]>(buildCallerKey("favourites"), []);
-  return objects.filter((object) => favourites.includes(identify(object)));
+/** Earlier versions stored favourites in the browser, by name. They stay there until the server has taken them all. */
+async function uploadFavourites(): Promise<void> {
+  const key = buildCallerKey("favourites");
+  const stored = loadStored<string[]>(key, []);
+  if (stored.length === 0) return;
+  for (const object of (await query<ListedObject>(ALL_OBJECTS)).rows) if (stored.includes(identify(object))) await setFavourite(object, true);
+  saveStored(key, null);
+}
+
+/** The keys are OIDs, which a rename does not change. */
+export function useFavourites(): Loading<Map<string, unknown>> {
+  const upload = useLoad(uploadFavourites, [], { ignoresWrites: true });
+  const state = usePreferences((signal) => loadPreferences(FAVOURITE, signal));
+  return { ...state, error: state.error ?? upload.error };
 }
 
 /** The most recently opened come first, and the others keep their order. */

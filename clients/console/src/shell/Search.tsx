@@ -1,15 +1,16 @@
-// Ctrl-K: finds any page or object by its name, title or comment.
+// Ctrl-K: finds any page, object or saved query by its name, title or comment.
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { useQuery } from "../api/hooks.ts";
+import { useLoad, useQuery } from "../api/hooks.ts";
 import { displayName } from "../api/quote.ts";
+import { loadSavedQueries } from "../api/savedQueries.ts";
 import { en } from "../i18n/en.ts";
 import { common, translateValue } from "../i18n/index.ts";
 import { ALL_OBJECTS, type ListedObject } from "../object/catalog.ts";
 import { sortByVisit } from "../object/visits.ts";
 import { buildObjectHref, buildPageHref, findPage, listVisiblePages } from "../registry.ts";
-import { navigate } from "../router.ts";
+import { buildHref, navigate } from "../router.ts";
 import { Dialog } from "../ui/Dialog.tsx";
 import { ErrorBox } from "../ui/feedback.tsx";
 import { isComposing } from "../ui/forms.tsx";
@@ -55,7 +56,10 @@ export function SearchDialog({ onClose }: { onClose: () => void }): JSX.Element 
     href: buildObjectHref(object.kind, object),
     comment: [object.title && displayName(object), object.comment].filter(Boolean).join(" · "),
   }));
-  const matches = findMatches([...pages, ...objects], text);
+  const queries = (useLoad(loadSavedQueries, []).data ?? []).map(({ id, name, folder }): Entry => (
+    { title: name, kind: common.kinds.query, icon: "sql", href: buildHref(["sql"], { saved: id }), comment: folder }
+  ));
+  const matches = findMatches([...pages, ...objects, ...queries], text);
   useEffect(() => void document.getElementById(`match-${index}`)?.scrollIntoView({ block: "nearest" }), [index]);
   const open = ({ href }: Entry): void => {
     onClose();

@@ -40,6 +40,7 @@ const PATHS = {
   info: "M12 21a9 9 0 100-18 9 9 0 000 18zM12 11v5M12 8v.1",
   shop: "M5 8h14l1 12H4zM9 11V7a3 3 0 016 0v4",
   star: "M12 3l3 6 6 1-4.5 4.5L17.5 21 12 18l-5.5 3 1-6.5L3 10l6-1z",
+  folder: "M3 5h6l2 3h10v11H3z",
   up: "M6 15l6-6 6 6",
   down: "M6 9l6 6 6-6",
   left: "M15 6l-6 6 6 6",

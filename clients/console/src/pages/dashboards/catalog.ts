@@ -37,6 +37,7 @@ export interface ChartInfo extends QualifiedName {
   owner: string;
   isOwner: boolean;
   comment: string | null;
+  folder: string | null;
 }
 
 /** A tile. */
@@ -60,6 +61,7 @@ export interface RowInfo {
 export interface DashboardInfo extends QualifiedName {
   title: string;
   comment: string | null;
+  folder?: string | null;
   isOwner: boolean;
   /** `on change`, an interval, or null for the default. */
   refresh: string | null;
@@ -76,7 +78,7 @@ export interface DashboardInfo extends QualifiedName {
 const FILTER = "WHERE $1::text IS NULL OR schema_name = $1 AND name = $2";
 
 const DASHBOARDS = `
-SELECT dashboard_id AS id, schema_name AS schema, name, coalesce(title, '') AS title, comment, pg_has_role(owner, 'USAGE') AS "isOwner",
+SELECT dashboard_id AS id, schema_name AS schema, name, coalesce(title, '') AS title, comment, folder, pg_has_role(owner, 'USAGE') AS "isOwner",
        refresh, options, time_zone AS "timeZone", search_path AS "searchPath"
 FROM sys.dashboards ${FILTER} ORDER BY 2, 3`;
 
@@ -145,7 +147,7 @@ function parseParameters(text: string): Parameter[] {
 
 const CHARTS = `
 SELECT schema_name AS schema, name, parameters AS "parameterText", read_parameters AS reads, coalesce(relations, '[]') AS relations,
-       owner, pg_has_role(owner, 'USAGE') AS "isOwner", comment
+       owner, pg_has_role(owner, 'USAGE') AS "isOwner", comment, folder
 FROM sys.charts ORDER BY 1, 2`;
 
 export function useCharts(): Loading<ChartInfo[]> {

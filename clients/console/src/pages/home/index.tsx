@@ -7,10 +7,10 @@ import { getCaller } from "../../api/login.ts";
 import { displayName } from "../../api/quote.ts";
 import { common, translateValue } from "../../i18n/index.ts";
 import { ALL_OBJECTS, type ListedObject } from "../../object/catalog.ts";
-import { type Visit, listFavourites, sortByVisit } from "../../object/visits.ts";
+import { type Visit, sortByVisit, useFavourites } from "../../object/visits.ts";
 import { buildObjectHref, buildPageHref, findPage } from "../../registry.ts";
 import { buildHref } from "../../router.ts";
-import { Badge, Button, Card, Icon, Loaded, Menu, PageLayout, type Tone } from "../../ui/index.ts";
+import { Badge, Button, Card, ErrorBox, Icon, Loaded, Menu, PageLayout, type Tone } from "../../ui/index.ts";
 import { t } from "./messages.ts";
 import { InstallShopDialog, Welcome } from "./Welcome.tsx";
 
@@ -91,6 +91,7 @@ function Shelf({ title, href, objects }: { title: string; href?: string; objects
 function Overview({ objects, onInstall }: { objects: ListedObject[]; onInstall: () => void }): JSX.Element {
   const { writableSchemas, canCreateSchema, canReadTables } = getCaller();
   const canCreate = writableSchemas.length > 0;
+  const favourites = useFavourites();
   const select = (...kinds: string[]): ListedObject[] => objects.filter(({ kind }) => kinds.includes(kind));
   return (
     <PageLayout title={common.pages.home} actions={
@@ -103,7 +104,8 @@ function Overview({ objects, onInstall }: { objects: ListedObject[]; onInstall: 
       </>
     }>
       {(canCreate || select("alert", "schedule").length > 0) && <div class="columns"><FiringAlerts /><FailingJobs /></div>}
-      <Shelf title={t.favourites} objects={listFavourites(objects)} />
+      <ErrorBox error={favourites.error} />
+      <Shelf title={t.favourites} objects={objects.filter(({ id }) => favourites.data?.has(id))} />
       <Shelf title={t.recentDashboards} href={buildPageHref("dashboards")} objects={select("dashboard")} />
       <Shelf title={t.recentData} href={buildPageHref(canReadTables ? "tables" : "dashboards")} objects={select("table", "view", "materialized view", "chart")} />
     </PageLayout>

@@ -8,6 +8,7 @@ import { SubscribeButton } from "../../automation/deliveries/Subscribe.tsx";
 import { DefinitionLoader, buildEditHref } from "../../automation/Editor.tsx";
 import { canCreate } from "../../automation/parts.tsx";
 import { common } from "../../i18n/index.ts";
+import { FolderBrowser } from "../../object/folders.tsx";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { type PageProps, buildObjectHref } from "../../registry.ts";
 import { type Route, buildHref } from "../../router.ts";
@@ -41,14 +42,18 @@ function ReportList(): JSX.Element {
       actions={canCreate() && <Button variant="primary" icon="plus" href={buildHref(["reports", "new"])}>{t.newReport}</Button>}>
       <Loaded state={state}>
         {({ rows }) => (
-          <DataTable label={common.pages.reports} rows={rows} empty={<EmptyState icon="reports" title={t.none} text={t.noneText} />}
-            columns={[
-              { title: t.title, render: (report) => <a href={buildObjectHref("report", report)}>{report.title}</a> },
-              { title: common.name, render: displayName },
-              { title: t.parameters, isOptional: true, render: (report) => report.parameters.map(labelParameter).join(", ") },
-              { title: common.owner, isOptional: true, render: (report) => report.owner },
-              { title: common.comment, isOptional: true, render: (report) => report.comment },
-            ]} />
+          <FolderBrowser items={rows}>
+            {(reports) => (
+              <DataTable label={common.pages.reports} rows={reports} empty={<EmptyState icon="reports" title={t.none} text={t.noneText} />}
+                columns={[
+                  { title: t.title, render: (report) => <a href={buildObjectHref("report", report)}>{report.title}</a> },
+                  { title: common.name, render: displayName },
+                  { title: t.parameters, isOptional: true, render: (report) => report.parameters.map(labelParameter).join(", ") },
+                  { title: common.owner, isOptional: true, render: (report) => report.owner },
+                  { title: common.comment, isOptional: true, render: (report) => report.comment },
+                ]} />
+            )}
+          </FolderBrowser>
         )}
       </Loaded>
     </PageLayout>

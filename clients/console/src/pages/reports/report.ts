@@ -20,12 +20,13 @@ export interface Report extends QualifiedName {
   owner: string;
   isOwner: boolean;
   comment: string | null;
+  folder: string | null;
 }
 
 export type Arguments = Record<string, string>;
 
 export const REPORTS = `
-SELECT report_id::int8 AS id, schema_name AS schema, name, title, parameter_list AS parameters, formats, path, owner, comment,
+SELECT report_id::int8 AS id, schema_name AS schema, name, title, parameter_list AS parameters, formats, path, owner, comment, folder,
        pg_has_role(owner, 'USAGE') AS "isOwner"
 FROM sys.reports`;
 

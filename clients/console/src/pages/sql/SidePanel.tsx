@@ -1,14 +1,16 @@
-// The schema tree and the history.
+// The schema tree, the saved queries and the history.
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Loading } from "../../api/hooks.ts";
 import { quoteIdentifier, quoteName } from "../../api/quote.ts";
+import type { SavedQuery } from "../../api/savedQueries.ts";
 import { common } from "../../i18n/index.ts";
 import { useStore } from "../../store.ts";
 import { Button, Icon, Loaded, RelativeTime, SearchField, TabList } from "../../ui/index.ts";
 import type { Catalog, Relation } from "./catalog.ts";
 import { t } from "./messages.ts";
+import { SavedList } from "./saved.tsx";
 import { clearHistory, history } from "./storage.ts";
 
 const RELATIONS_MAX = 300;
@@ -17,6 +19,8 @@ export interface SidePanelProps {
   catalog: Loading<Catalog>;
   onInsert: (text: string) => void;
   onOpen: (sql: string) => void;
+  saved: Loading<SavedQuery[]>;
+  onOpenSaved: (saved: SavedQuery) => void;
 }
 
 function RelationNode({ relation, onInsert }: { relation: Relation; onInsert: (text: string) => void }): JSX.Element {
@@ -80,12 +84,14 @@ function History({ onOpen }: { onOpen: (sql: string) => void }): JSX.Element {
   );
 }
 
-export function SidePanel({ catalog, onInsert, onOpen }: SidePanelProps): JSX.Element {
+export function SidePanel({ catalog, onInsert, onOpen, saved, onOpenSaved }: SidePanelProps): JSX.Element {
   const [tab, setTab] = useState("catalog");
   return (
     <div class="sql-side">
-      <TabList tabs={[{ id: "catalog", label: t.catalog }, { id: "history", label: common.history }]} selected={tab} onSelect={setTab} />
-      {tab === "history" ? <History onOpen={onOpen} /> : <Loaded state={catalog}>{({ relations }) => <SchemaTree relations={relations} onInsert={onInsert} />}</Loaded>}
+      <TabList tabs={[{ id: "catalog", label: t.catalog }, { id: "saved", label: t.savedQueries }, { id: "history", label: common.history }]} selected={tab} onSelect={setTab} />
+      {tab === "history" ? <History onOpen={onOpen} />
+        : tab === "saved" ? <Loaded state={saved}>{(queries) => <SavedList queries={queries} onOpen={onOpenSaved} />}</Loaded>
+        : <Loaded state={catalog}>{({ relations }) => <SchemaTree relations={relations} onInsert={onInsert} />}</Loaded>}
     </div>
   );
 }

@@ -10,6 +10,9 @@ export interface Draft {
   /** The one that the user gave it. */
   name?: string;
   sql: string;
+  /** The saved query that it edits, and the version of it that it has last opened or saved. */
+  savedId?: string;
+  savedVersion?: string;
   /** The browser tab that stored it. */
   writer?: string;
 }
@@ -37,7 +40,7 @@ const changedIds = new Set<string>();
 const knownTexts = new Map(drafts.value.map(({ id, sql }) => [id, sql]));
 let saveTimer: number | undefined;
 
-function createId(): string {
+export function createId(): string {
   return Math.random().toString(36).slice(2, 8);
 }
 
@@ -68,9 +71,9 @@ function changeDrafts(id: string, next: Draft[]): void {
 addEventListener("pagehide", saveDrafts);
 document.addEventListener("visibilitychange", saveDrafts);
 
-export function addDraft(sql: string): Draft {
+export function addDraft(sql: string, fields?: Partial<Draft>): Draft {
   const number = Math.max(0, ...drafts.value.map((draft) => draft.number)) + 1;
-  const draft = { id: createId(), number, sql };
+  const draft = { id: createId(), number, sql, ...fields };
   changeDrafts(draft.id, [...drafts.value, draft]);
   return draft;
 }
