@@ -124,6 +124,18 @@ class FromExplore(BacktestTest):
             self.db.rows(instances), [(city, "11", "shop = web: 10 → 1 (100%)") for city in ("Oslo", "上海")]
         )
 
+    def test_it_says_that_a_new_alert_misses_groups_that_are_already_silent(self):
+        self.db.run("""CREATE TABLE shops AS SELECT now() - n * interval '1 hour' AS at, shop
+            FROM (VALUES ('A', 1), ('B', 120), (NULL, 120)) v (shop, latest), generate_series(latest, 480) n""")
+        page = self.open(build_path("shops", groups=["shop"], goal="1"))
+        click(page, "Create an alert")
+        choose(page, "Fire when it is", "Below")
+        warning = re.compile(r"Already without rows: (B, \(null\)|\(null\), B)\. A new alert will not fire")
+        expect(find_backtest(page)).to_contain_text(warning)
+        page.get_by_label("Also fire if there are no rows").uncheck()
+        expect(find_backtest(page).get_by_role("status")).to_contain_text("fired 0 times")
+        expect(find_backtest(page)).not_to_contain_text(warning)
+
     def test_dates_count_in_whole_days(self):
         self.db.run("CREATE VIEW days AS SELECT placed_at::date AS day, amount FROM orders")
         page = self.open(build_path("days", measures=["sum:amount"], goal="230"))

@@ -46,7 +46,7 @@ def find_filter(page, field):
 
 def normalise(cell):
     """Numbers lose their formatting, and are rounded as the table does. The ways to write NULL become None."""
-    if cell in (None, "", "–", "Unknown", "(null)", "NULL"):
+    if cell in (None, "", "–", "(null)", "NULL"):
         return None
     text = re.sub("[,¥$]", "", str(cell))
     return Decimal(text).quantize(Decimal("0.01"), ROUND_HALF_UP) if re.fullmatch(r"-?[\d.]+", text) else str(cell)
@@ -352,6 +352,155 @@ class Asking(ExploreTest):
         expect(page.get_by_text("“nothing” was not found")).to_be_visible()
 
 
+class Periods(ExploreTest):
+    def test_the_previous_period_piles_nothing_up(self):
+        # Shanghai's clocks skipped 02:00 on 1988-04-17, and repeated 01:00 on 1988-09-11.
+        self.db.run("""CREATE TABLE hours AS SELECT at, at::date AS day
+                       FROM generate_series(timestamptz '1987-01-01', '1989-12-31 23:00', '1 hour') at""")
+        for time, first, last, grain, expected in [
+            ("at", "1987-02-01", "1987-02-28", "day", [[24, 24]] * 28),
+            ("day", "1988-02-01", "1988-02-29", "day", [[24, 24]] * 29),
+            ("at", "1988-03-01", "1988-03-31", "day", [[24, 24]] * 29 + [[24, None]] * 2),
+            ("at", "1987-02-01", "1987-02-28", "week", [[24, 24], *[[168, 168]] * 3, [144, 144]]),
+            ("at", "1987-03-01", "1987-03-31", "week", [[24, 24], *[[168, 168]] * 3, [168, 144], [48, None]]),
+            ("at", "1987-02-01", "1987-02-28", "month", [[672, 744]]),
+            ("at", "1988-04-17", "1988-04-17", "hour", [[1, 1]] * 23),
+            ("at", "1988-04-18", "1988-04-18", "hour", [[1, 1]] * 23 + [[1, None]]),
+            ("at", "1988-09-11", "1988-09-11", "hour", [[1, 1]] * 24 + [[1, None]]),
+            ("at", "1988-09-12", "1988-09-12", "hour", [[1, 1]] * 24),
+            ("at", "1988-09-12", "1988-09-12", "day", [[24, 25]]),
+        ]:
+            with self.subTest(first=first, grain=grain):
+                dates = {"range": "custom", "from": first, "to": last}
+                page = self.open(build_path("hours", "sql", time=time, grain=grain, compares=True, **dates))
+                rows = normalise_rows(self.db.rows(page.locator(".sql-code pre").inner_text()))
+                self.assertCountEqual([row[1:] for row in rows], expected)
+                click(page, "Chart", "tab")
+                self.assertCountEqual([row[1:] for row in read_chart(page)], expected)
+                page.context.close()
+
+    def test_a_period_under_way_at_the_end_of_a_month(self):
+        self.db.run("""CREATE TABLE hours AS
+                       SELECT generate_series(timestamptz '2023-01-01', '2024-12-31', '1 hour') AS at""")
+        for span, now, days in [
+            ("month", "2023-02-28 12:00", 27.5),
+            ("month", "2023-03-30 12:00", 28),
+            ("year", "2024-02-29 12:00", 59),
+        ]:
+            page = self.open(build_path("hours", "sql", time="at", range=span, compares=True))
+            sql = page.locator(".sql-code pre").inner_text()
+            sql = sql.replace("now()", f"timestamptz '{now}'").replace("current_date", f"date '{now}'")
+            self.assertEqual(int(self.db.rows(sql)[0][1]), days * 24)
+
+    def test_a_repeated_hour_has_its_offset(self):
+        self.db.run("""CREATE TABLE hours AS
+                       SELECT generate_series(timestamptz '1988-09-11', '1988-09-11 02:00', '1 hour') AS at""")
+        page = self.open(build_path("hours", "table", time="at", grain="hour"))
+        hours = ["00:00:00", "01:00:00 GMT+9", "01:00:00 GMT+8", "02:00:00"]
+        self.assertEqual(read_table(page), [[f"Sep 11, 1988, {hour}", 1] for hour in hours])
+
+    def test_a_line_is_zero_or_broken_in_periods_without_rows(self):
+        self.db.run("""
+            CREATE TABLE sparse AS SELECT current_date - n AS day, kind, 10 AS amount
+            FROM (VALUES (5, 'sale'), (5, 'sale'), (1, 'sale'), (3, NULL)) v (n, kind);
+            CREATE METRICS fees ON sparse TIME day DIMENSIONS (kind)
+              MEASURES (sum(abs(amount)) FILTER (WHERE kind = 'sale') AS fee)""")
+        daily = {"time": "day", "grain": "day", "mark": "line"}
+
+        def write_days(values, last=0):
+            return f"""SELECT current_date - {last + len(values)} + n::int, value
+                       FROM unnest(ARRAY{values}) WITH ORDINALITY v (value, n)"""
+
+        page = self.open(build_path("sparse", **daily))
+        self.assert_chart(page, write_days([2, 0, 1, 0, 1], 1))
+        choose(page, "Time range", "Last 7 days")
+        self.assert_chart(page, write_days([0, 2, 0, 1, 0, 1, 0]))
+        click(page, "Save as chart")
+        page.get_by_label("Name", exact=True).fill("daily")
+        click(page, "Save")
+        expect(page.get_by_role("link", name="daily")).to_be_visible()
+        choose(page, "Measure 1", "Average of amount")
+        expect(page.locator(".server-text")).to_contain_text("a line has gaps")
+        self.assertEqual([row[1] for row in read_chart(page) if row[1] is not None], [10] * 3)
+
+        self.db.run("CREATE DASHBOARD board (p_kind VALUES OF (sparse.kind) DEFAULT 'sale') AS ROW (daily)")
+        self.assert_chart(self.open("dashboards/public.board"), write_days([0, 2, 0, 0, 0, 1, 0]))
+        page = self.open(build_path("fees", measures=["measure:fee"], range="days7", **daily))
+        self.assert_chart(page, write_days([0, 20, 0, 0, 0, 10, 0]))
+        page = self.open(build_path("sparse", groups=["kind"], **daily))
+        values = [cell for row in read_chart(page) for cell in row if isinstance(cell, Decimal)]
+        self.assertCountEqual(values, [2, 1, 1] + [0] * 7)
+        page = self.open(build_path("sparse", range="today", **daily))
+        expect(page.get_by_text("No rows are left after the filter")).to_be_visible()
+
+    def test_a_stray_time_is_not_filled_up_to(self):
+        self.db.run("""CREATE TABLE stray (at timestamp);
+                       INSERT INTO stray VALUES ('2020-01-01'), ('9000-01-01'), ('infinity'), (NULL)""")
+        self.assertEqual(len(read_chart(self.open(build_path("stray", time="at", grain="hour")))), 2)
+
+    def test_both_periods_of_a_measure_share_a_panel(self):
+        self.db.run("UPDATE orders SET amount = amount * 100 WHERE placed_at >= current_date - 29")
+        question = {"time": "placed_at", "range": "days30", "compares": True}
+        for measures in ["sum:amount"], ["sum:amount", "distinct:user_id", "avg:amount"]:
+            for keys in {"groups": ["props->channel"], "top": "3"}, {"grain": "day"}:
+                with self.subTest(measures=measures, keys=keys):
+                    page = self.open(build_path(measures=measures, **question, **keys))
+                    chart = json.loads(page.locator("figure").get_attribute("data-chart"))
+                    self.assertEqual((len(chart["panels"]), len(chart["series"])), (len(measures), 2))
+                    self.check_page(page, f"explore-pairs-{len(measures)}-{len(keys)}")
+                    page.locator(".board-card section").press("Home")
+                    page.keyboard.press("Enter")
+                    expect(page.get_by_role("dialog")).to_contain_text("Rows in the current period")
+
+
+class Values(ExploreTest):
+    def setUp(self):
+        super().setUp()
+        self.db.run("UPDATE orders SET city = '' WHERE city = 'Oslo'")
+
+    def test_marks_of_null_and_the_empty_text_open_their_rows(self):
+        for question, channel in ({}, "x"), ({"mark": "donut"}, "x"), ({"time": "placed_at", "grain": "year"}, "color"):
+            page = self.open(build_path(groups=["city"], **question))
+            for selector, name in (f'[data-{channel}=""]', "(empty)"), (f'[data-null="{channel}"]', "(null)"):
+                with self.subTest(question=question, name=name):
+                    mark = page.locator(f"figure {selector}").first
+                    for event in "pointerdown", "pointerup":
+                        mark.dispatch_event(event)
+                    dialog = page.get_by_role("dialog", name=name)
+                    expect(dialog.get_by_text(f"Rows: {mark.get_attribute('data-y')}", exact=True)).to_be_visible()
+                    click(page, "Close")
+
+    def test_the_empty_text_has_a_name(self):
+        count = "SELECT count(*) FROM orders WHERE city = ''"
+        page = self.open(build_path(tab="table", groups=["city"]))
+        page.get_by_role("row", name="(empty)").get_by_role("button").click()
+        expect(page.get_by_role("dialog", name="(empty)")).to_contain_text(f"Rows: {self.db.run(count)}")
+        click(page, "Close")
+        click(page, "Remove Group 1")
+        choose(page, "Add a filter", "city")
+        find_filter(page, "city").get_by_role("combobox", name="Value").click()
+        click(page, "(empty)", "option")
+        self.assert_table(page, count)
+        choose(page, "Operator", "is not")
+        expect(page.get_by_role("button", name="Remove (empty)")).to_be_visible()
+        self.assert_table(page, "SELECT count(*) FROM orders WHERE city IS DISTINCT FROM ''")
+
+    def test_numbers_are_read_as_they_are_printed(self):
+        page = self.open(build_path(tab="table"))
+        choose(page, "Add a filter", "id")
+        page.get_by_label("Value", exact=True).fill("1,500")
+        self.assert_table(page, "SELECT 501")
+        page.get_by_label("Value", exact=True).fill("1,5")
+        expect(find_filter(page, "id")).to_contain_text("“1,5” is not a number")
+
+    def test_a_key_with_a_dot_differs_from_a_nested_one(self):
+        self.db.run("""CREATE TABLE dots AS SELECT jsonb '{"a": {"b": 1}, "a.b": 2}' AS p""")
+        page = self.open(build_path("dots", "table"))
+        for name, value in ("p.a.b", 1), ('p."a.b"', 2):
+            choose(page, "Measure 1", f"Sum of {name}")
+            self.assert_table(page, f"SELECT {value}")
+
+
 class GoingDeeper(ExploreTest):
     def test_rows_behind_a_mark_and_its_breakdown(self):
         page = self.open(
@@ -388,7 +537,7 @@ class GoingDeeper(ExploreTest):
         expect(page.get_by_role("dialog", name=city)).to_contain_text(f"Rows: {count}")
         page.keyboard.press("Escape")
         click(page, "Table", "tab")
-        page.get_by_role("row", name="Unknown").get_by_role("button").press("Enter")
+        page.get_by_role("row", name="(null)").get_by_role("button").press("Enter")
         for key in "ArrowDown", "ArrowDown", "ArrowDown", "Enter":
             page.keyboard.press(key)
         self.assert_chart(page, "SELECT user_id, count(*) FROM orders WHERE city IS NULL GROUP BY 1")
@@ -472,9 +621,27 @@ class Keeping(ExploreTest):
         click(page, "Save as chart")
         choose(page, "Add to a dashboard", "board")
         click(page, "Save")
-        expect(page.get_by_role("group", name="Row 2")).to_contain_text("total")
-        click(page, "Save")
-        wait_for(lambda: self.db.run("SELECT chart FROM sys.dashboard_panels ORDER BY row_number") == "cities\ntotal")
+        expect(page.locator(".board-card")).to_have_count(2)
+        self.assertEqual(self.db.run("SELECT chart FROM sys.dashboard_panels ORDER BY row_number"), "cities\ntotal")
+
+    def test_a_dashboard_keeps_its_tabs_and_settings_and_gets_a_chart_once(self):
+        self.db.run("SET TIME ZONE 'Europe/Oslo'")
+        self.db.run("""CREATE DASHBOARD board WITH (title = 'Board', folder = 'a') AS
+                       TAB 'a), b' (ROW (TEXT 'one)') HEIGHT 100), TAB 'c' (ROW (TEXT 'two'))""")
+        self.db.run("GRANT SELECT ON DASHBOARD board TO PUBLIC")
+        settings = "SELECT o.time_zone, o.privileges, title, folder FROM sys.objects o JOIN sys.dashboards USING (name)"
+        before = self.db.rows(settings)
+        for path in build_path(title="total"), "explore/chart/public.total":
+            page = self.open(path)
+            click(page, "Save as chart")
+            choose(page, "Add to a dashboard", "Board")
+            click(page, "Save")
+            expect(page).to_have_url(re.compile("dashboards/public.board"))
+            self.assertEqual(
+                self.db.rows("SELECT tab, coalesce(chart::text, text) FROM sys.dashboard_panels ORDER BY row_number"),
+                [("a), b", "one)"), ("a), b", "total"), ("c", "two")],
+            )
+        self.assertEqual(self.db.rows(settings), before)
 
     def test_link_sql_and_excel(self):
         page = self.open(build_path(tab="sql", measures=["sum:amount"], groups=["id", "city"]))

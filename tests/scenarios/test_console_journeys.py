@@ -54,9 +54,12 @@ def write_funnel(steps, is_split=False, **options):
 
 
 def write_positions(anchor):
-    """Each person's events without repeats, numbered from their first `anchor`."""
+    """Each person's events without repeats, between "(start)" and "(end)", numbered from their first `anchor`."""
     return f"""(
-        WITH marked AS (SELECT *, lag(event_name) OVER (PARTITION BY user_id ORDER BY at) AS before FROM visits),
+        WITH bounded AS (SELECT user_id, event_name, at FROM visits
+                         UNION SELECT user_id, name, now() + days * interval '1 day'
+                         FROM visits, (VALUES ('(start)', -999), ('(end)', 999)) bounds (name, days)),
+        marked AS (SELECT *, lag(event_name) OVER (PARTITION BY user_id ORDER BY at) AS before FROM bounded),
         numbered AS (SELECT user_id, event_name, rank() OVER (PARTITION BY user_id ORDER BY at) AS n
                      FROM marked WHERE before IS DISTINCT FROM event_name)
         SELECT user_id, event_name, n - start AS n FROM numbered
@@ -156,7 +159,7 @@ class Funnels(JourneyTest):
         funnel = write_funnel(STEPS, True, within="3 days")
         self.assert_counts(page, funnel, 3)
         levels = f"SELECT user_id FROM {write_levels(STEPS, '3 days')}"
-        page.get_by_role("row", name="Unknown 1: view").get_by_role("button").click()
+        page.get_by_role("row", name="(null) 1: view").get_by_role("button").click()
         self.assert_people(page, f"{levels} WHERE part IS NULL")
         click(page, "Close")
         choose(page, "Values to keep", "Top 2 of device")
@@ -261,7 +264,7 @@ class Paths(JourneyTest):
                 self.assert_table(
                     page,
                     f"""SELECT a.n - {first} + 1 || ': ' || a.event_name, b.n - {first} + 1 || ': ' || b.event_name,
-                        count(*) FROM {links} GROUP BY 1, 2 ORDER BY 1, 3 DESC, 2""",
+                        count(*) FROM {links} GROUP BY 1, 2 ORDER BY 1, 3 DESC, 2 LIMIT 25""",
                 )
                 source, target, count = read_table(page)[-1]
                 page.get_by_role("row", name=f"{source} {target}").get_by_role("button").click()
@@ -273,6 +276,19 @@ class Paths(JourneyTest):
                     node = f"({position - 1 + first}, '{event}') IN ((a.n, a.event_name), (b.n, b.event_name))"
                     self.assert_people(page, f"SELECT DISTINCT a.user_id FROM {links} WHERE {node}")
                     click(page, "Close")
+
+    def test_everyone_with_the_event_is_counted(self):
+        self.db.run("""CREATE TABLE few AS SELECT user_id, current_date + n AS at, event_name
+            FROM (VALUES (1, 1, 'buy'), (2, 1, ''), (2, 2, 'buy'), (3, 1, 'buy'), (3, 2, 'help'), (3, 3, NULL))
+                 v (user_id, n, event_name)""")
+        for is_backward, node, links in [
+            (False, "1: buy", [["1: buy", "2: (end)", 2], ["1: buy", "2: help", 1]]),
+            (True, "2: buy", [["1: (start)", "2: buy", 2], ["1: (empty)", "2: buy", 1]]),
+        ]:
+            page = self.open(build_journey("paths", "few", anchor="buy", depth="1", isBackward=is_backward))
+            self.assertCountEqual(read_chart(page), links)
+            page.locator(f'figure [data-x="{node}"]').click()
+            expect(find_stat(page, "People")).to_have_text("3")
 
 
 class Dashboards(JourneyTest):

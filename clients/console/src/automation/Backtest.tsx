@@ -4,13 +4,14 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useLoad } from "../api/hooks.ts";
 import { quoteLiteral } from "../api/quote.ts";
+import { describeValue } from "../comparison/controls.tsx";
 import { formatCell, formatTime } from "../i18n/format.ts";
 import { common } from "../i18n/index.ts";
 import { Badge, ChartView, DataTable, Field, Loaded, Notice, SelectField, Spinner, proposeName } from "../ui/index.ts";
 import { type Definition, closeExpression, splitList, trimQuery, writeClause } from "./definition.ts";
 import { countMilliseconds } from "./duration.tsx";
 import { words } from "./messages.ts";
-import { type Firing, NO_KEY, type Rule, type Series, type Threshold, fetchEvaluations, listSeries, parseThreshold, readColumnName, readFirings, replayThresholds } from "./replay.ts";
+import { type Firing, NO_KEY, type Rule, type Series, type Threshold, fetchEvaluations, listSeries, listSilentKeys, parseThreshold, readColumnName, readFirings, replayThresholds } from "./replay.ts";
 import { type Trigger, writeTrigger } from "./trigger.tsx";
 
 const COUNTS = [30, 100, 300, 1000];
@@ -53,7 +54,7 @@ function defineProbe({ trigger, query, keys, conditions, pending, keep, onNoData
 }
 
 function describeKey(key: string): string {
-  return (JSON.parse(key) as unknown[]).map(formatCell).join(" · ");
+  return (JSON.parse(key) as unknown[]).map((value) => describeValue(value === null ? null : formatCell(value))).join(" · ");
 }
 
 function Slider({ all, threshold: { column, op, limit }, onMove }: { all: Map<string, Series>; threshold: Threshold } & Pick<BacktestProps, "onMove">): JSX.Element | null {
@@ -121,6 +122,7 @@ export function Backtest(props: BacktestProps): JSX.Element {
   const times = [...new Set(evaluations.map(({ at }) => at))];
   const all = listSeries(rule ? evaluations : [], readColumnName(rule?.thresholds[0].column ?? ""));
   const firings = rule ? replayThresholds(times, all, rule) : readFirings(evaluations, onNoData);
+  const silent = listSilentKeys(evaluations, firings).map(describeKey);
   const isFilledIn = !rule?.thresholds.some(({ limit }) => Number.isNaN(limit));
   return (
     <div class="stack tight" role="group" aria-label={words.backtest}>
@@ -134,6 +136,7 @@ export function Backtest(props: BacktestProps): JSX.Element {
         <SelectField label={words.evaluations} value={count} options={COUNTS.map((n) => [String(n), words.lastCount(n)] as const)} onChange={setCount} />
       </div>
       {isFilledIn && times.length > 0 && <Firings firings={firings} since={times[0]} />}
+      {silent.length > 0 && <Notice tone="warning">{words.silentKeys(silent.slice(0, SERIES_MAX).join(", ") + (silent.length > SERIES_MAX ? ", …" : ""))}</Notice>}
     </div>
   );
 }

@@ -45,6 +45,7 @@ export const en = {
   wouldFire: (count: number, since: string) => `Since ${since}, it would have fired ${count === 1 ? "once" : `${count} times`}.`,
   firings: "When it would have fired", firedAt: "Fired", resolvedAt: "Resolved", instance: "For", stillFiring: "Still firing",
   noPastRows: "The query has no values at these times.", irregular: "A backtest needs a trigger with regular times, such as an interval.",
+  silentKeys: (keys: string) => `Already without rows: ${keys}. A new alert will not fire for these until it has seen rows for them.`,
   someSeries: (count: number) => `The chart shows ${count} of the keys, and first those that fire.`,
 
   newChannel: "New channel",

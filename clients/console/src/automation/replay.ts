@@ -95,6 +95,13 @@ export function readFirings(evaluations: Evaluation[], onNoData: string): Firing
   return firings.filter(({ lacksData }) => !lacksData || onNoData === "FIRING");
 }
 
+/** The keys that are still firing but had no row at the last time. Only an alert that has seen a key can miss it, so a new one stays quiet. */
+export function listSilentKeys(evaluations: Evaluation[], firings: Firing[]): string[] {
+  const last = evaluations.at(-1)?.at;
+  const present = new Set(evaluations.filter(({ at, values }) => at === last && Object.keys(values).length > 0).map(readKey));
+  return [...new Set(firings.filter(({ key, end }) => !end && key !== NO_KEY && !present.has(key)).map(({ key }) => key))];
+}
+
 type Input = boolean | "missing" | "unknown";
 
 /** The state machine of one instance, as in docs/alerts.md#states. */

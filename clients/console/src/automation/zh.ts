@@ -47,6 +47,7 @@ export const zh: typeof en = {
   wouldFire: (count, since) => `自 ${since} 起，本应触发 ${count} 次。`,
   firings: "本应触发的时间", firedAt: "触发", resolvedAt: "恢复", instance: "对象", stillFiring: "仍在触发",
   noPastRows: "查询在这些时间没有数据。", irregular: "回测需要定时的触发方式，例如固定间隔。",
+  silentKeys: (keys) => `已经没有数据：${keys}。新建的告警在见到它们的数据之前不会为其触发。`,
   someSeries: (count) => `图表只显示 ${count} 个分组，优先显示触发的分组。`,
 
   newChannel: "新建通知渠道",

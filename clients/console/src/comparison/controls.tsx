@@ -66,6 +66,11 @@ export function IntervalInput({ label, value, onChange, isExact }: ControlProps<
   );
 }
 
+/** NULL and the empty text have the names that charts give them. */
+export function describeValue(value: string | null): string {
+  return value === null ? terms.nullValue : value || terms.emptyText;
+}
+
 /** A query for the values to suggest, as the array `found`. The typed text follows its parameters. */
 export interface Source {
   sql: string;
@@ -83,13 +88,16 @@ export function ValuePicker({ label, value: values, onChange, source }: ControlP
   const matches = found.filter((value) => !values.includes(value) && value.toLowerCase().includes(text.trim().toLowerCase()));
   const options = isOpen ? matches : [];
   const add = (added: string[]): void => {
-    if (added.some(Boolean)) onChange([...new Set([...values, ...added.filter(Boolean)])]);
+    if (added.length > 0) onChange([...new Set([...values, ...added])]);
     setText("");
     setActive(-1);
   };
+  // The empty text is a value only when it is picked from the list.
+  const addTyped = (lines: string[]): void => add(lines.map((line) => line.trim()).filter(Boolean));
   const handleKey = (event: KeyboardEvent): void => {
     if (isComposing(event)) return;
-    if (event.key === "Enter") add([options[active] ?? text.trim()]);
+    if (event.key === "Enter" && active in options) add([options[active]]);
+    else if (event.key === "Enter") addTyped([text]);
     else if (event.key === "Backspace" && !text) onChange(values.slice(0, -1));
     else if (event.key === "Escape" && options.length > 0) setOpen(false);
     else if (event.key === "ArrowDown" || event.key === "ArrowUp") {
@@ -104,15 +112,15 @@ export function ValuePicker({ label, value: values, onChange, source }: ControlP
     const lines = (event.clipboardData?.getData("text") ?? "").split(/[\r\n\t]+/);
     if (lines.length < 2) return;
     event.preventDefault();
-    add(lines.map((line) => line.trim()));
+    addTyped(lines);
   };
   return (
     <div class="comparison-picker">
       <div class="comparison-chips" onClick={() => input.current!.focus()}>
         {values.map((value) => (
           <span key={value} class="comparison-chip">
-            <span class="truncate">{value}</span>
-            <button type="button" aria-label={terms.removeValue(value)}
+            <span class="truncate">{describeValue(value)}</span>
+            <button type="button" aria-label={terms.removeValue(describeValue(value))}
               onClick={(event) => { event.stopPropagation(); onChange(values.filter((other) => other !== value)); }}><Icon name="close" /></button>
           </span>
         ))}
@@ -120,13 +128,13 @@ export function ValuePicker({ label, value: values, onChange, source }: ControlP
           aria-activedescendant={active in options ? `${id}-${active}` : undefined} autocomplete="off" autocapitalize="off" enterkeyhint="done"
           placeholder={values.length > 0 ? "" : source ? terms.chooseOrType : terms.typeValues} value={text}
           onInput={(event) => { setText(event.currentTarget.value); setActive(-1); setOpen(true); }}
-          onFocus={() => setOpen(true)} onClick={() => setOpen(true)} onBlur={() => { add([text.trim()]); setOpen(false); }}
+          onFocus={() => setOpen(true)} onClick={() => setOpen(true)} onBlur={() => { addTyped([text]); setOpen(false); }}
           onKeyDown={handleKey} onPaste={handlePaste} />
       </div>
       <div id={id} class="comparison-options" role="listbox" aria-label={terms.suggestions} tabIndex={-1} hidden={options.length === 0}
         onMouseDown={(event) => event.preventDefault()}>
         {options.map((value, n) => (
-          <div key={value} id={`${id}-${n}`} class="truncate" role="option" aria-selected={n === active} onClick={() => add([value])}>{value}</div>
+          <div key={value} id={`${id}-${n}`} class="truncate" role="option" aria-selected={n === active} onClick={() => add([value])}>{describeValue(value)}</div>
         ))}
       </div>
     </div>
@@ -169,7 +177,8 @@ export function ComparisonInput({ kind, source, isNeverNull, value: comparison, 
   const setOne = (text: string): void => setValues(text ? [text] : []);
   const setOperator = (next: string): void => {
     const [wasInterval, isInterval] = [op, next].map((name) => INTERVAL_OPERATORS.includes(name));
-    const kept = values.filter(Boolean).slice(0, LIST_OPERATORS.includes(next) ? undefined : 1);
+    const [wasList, isList] = [op, next].map((name) => LIST_OPERATORS.includes(name));
+    const kept = wasList && isList ? values : values.filter(Boolean).slice(0, isList ? undefined : 1);
     onChange({ op: next, values: wasInterval === isInterval ? kept : isInterval ? ["30 days"] : [] });
   };
   const renderValues = (): JSX.Element | null => {

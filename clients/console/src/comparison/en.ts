@@ -13,6 +13,6 @@ export const en = {
     "<": "is before", "<=": "is on or before", ">": "is after", ">=": "is on or after",
   },
   units: { minute: unit("minute"), hour: unit("hour"), day: unit("day"), week: unit("week"), month: unit("month"), year: unit("year") },
-  chooseOrType: "Choose or type…", typeValues: "Type, then press Enter", suggestions: "Frequent values",
+  chooseOrType: "Choose or type…", typeValues: "Type, then press Enter", suggestions: "Frequent values", nullValue: "(null)", emptyText: "(empty)",
   removeValue: (value: string) => `Remove ${value}`,
 };

@@ -12,6 +12,6 @@ export const zh: typeof en = {
     "<": "早于", "<=": "不晚于", ">": "晚于", ">=": "不早于",
   },
   units: { minute: () => "分钟", hour: () => "小时", day: () => "天", week: () => "周", month: () => "个月", year: () => "年" },
-  chooseOrType: "选择或输入…", typeValues: "输入后按回车", suggestions: "常见值",
+  chooseOrType: "选择或输入…", typeValues: "输入后按回车", suggestions: "常见值", nullValue: "（空）", emptyText: "（空文本）",
   removeValue: (value) => `移除 ${value}`,
 };

@@ -3,7 +3,8 @@
 import type { JSX } from "preact";
 import { Choice, ComparisonInput, DateRange, createComparison } from "../../comparison/controls.tsx";
 import { terms } from "../../comparison/messages.ts";
-import { Button, CheckboxField, TabList } from "../../ui/index.ts";
+import { Button, CheckboxField, Notice, TabList } from "../../ui/index.ts";
+import { findNonNumber } from "./condition.ts";
 import { Adder, ChoiceList, type PlanProps, Section, TopChoice, listGrainOptions, listOptions } from "./form.tsx";
 import { guessEventColumns } from "./guesses.ts";
 import { JourneyControls } from "./JourneyControls.tsx";
@@ -37,6 +38,7 @@ function Time({ plan: { source, question, time, period, journey }, onChange }: P
 function Filters({ plan: { source, question: { filters } }, onChange }: PlanProps): JSX.Element {
   const renderFilter = (filter: Filter, n: number): JSX.Element => {
     const field = findField(source, filter.field)!;
+    const mistake = findNonNumber(field, filter);
     return (
       <div key={`${n} ${field.id}`} class="explore-filter" role="group" aria-label={field.label}>
         <strong class="truncate">{field.label}</strong>
@@ -44,6 +46,7 @@ function Filters({ plan: { source, question: { filters } }, onChange }: PlanProp
         <div class="row">
           <ComparisonInput kind={field.kind} value={filter} source={field.isPersonal ? undefined : { sql: writeSuggestions(source, field), params: [] }}
             onChange={(comparison) => onChange({ filters: filters.with(n, { field: field.id, ...comparison }) }, field.kind !== "boolean")} />
+          {mistake && <Notice tone="warning">{t.notNumber(mistake)}</Notice>}
         </div>
       </div>
     );

@@ -32,7 +32,7 @@ function Figure({ html, plan, width, onOpen }: FigureProps): JSX.Element {
   useLayoutEffect(() => {
     const ignore = (): void => {};
     const owner = { writeRequest: () => new URLSearchParams(), fetchPage: async () => "", handleClick: ignore, leaveDrill: ignore, handleLoad: ignore };
-    const created = (panel.current = Object.assign(new Panel(owner, 0, 0), { served: false }));
+    const created = (panel.current = Object.assign(new Panel(owner, 0, 0), { served: false, takesBlanks: true }));
     root.current!.append(created.card);
     return () => created.destroy();
   }, []);

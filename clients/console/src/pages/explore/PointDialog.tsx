@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import { useQuery } from "../../api/hooks.ts";
 import { getCaller } from "../../api/login.ts";
 import type { Row } from "../../api/sql.ts";
+import { describeValue } from "../../comparison/controls.tsx";
 import { formatNumber } from "../../i18n/format.ts";
 import { navigate } from "../../router.ts";
 import { Button, Dialog, Loaded, renderValue } from "../../ui/index.ts";
@@ -32,6 +33,10 @@ function narrowQuestion({ question, keys }: Plan, point: Point): Question {
   const added = keys.flatMap((key, n) => selectValue(key, point[n]));
   const kept = question.filters.filter(({ field, op }) => op !== "in" || !added.some((filter) => filter.field === field));
   return { ...question, filters: [...kept, ...added], groups: [], grain: "", compares: false, top: "", mark: "", title: "", goal: "" };
+}
+
+function renderCell(value: unknown, type: string): JSX.Element {
+  return value === null || value === "" ? <span class="null">{describeValue(value)}</span> : renderValue(value, type);
 }
 
 export function PointDialog({ plan, point, onClose }: { plan: Plan; point: Point; onClose: () => void }): JSX.Element {
@@ -70,7 +75,7 @@ export function PointDialog({ plan, point, onClose }: { plan: Plan; point: Point
         <Loaded state={state}>
           {({ rows }) => (
             <PagedTable label={t.rowsBehind} rows={rows} order={order} paging={paging} onChange={setPaging} columns={source.columns.map(({ id, label, kind, type }) => (
-              { title: label, isSortable: kind !== "other", isNumeric: kind === "number", render: (row: Row) => renderValue(row[id], type) }
+              { title: label, isSortable: kind !== "other", isNumeric: kind === "number", render: (row: Row) => renderCell(row[id], type) }
             ))} />
           )}
         </Loaded>

@@ -2,7 +2,9 @@
 
 import type { JSX } from "preact";
 import type { Row } from "../../api/sql.ts";
+import { describeValue } from "../../comparison/controls.tsx";
 import { formatBytes, formatCell, formatDuration, formatNumber, formatPercent, formatTime } from "../../i18n/format.ts";
+import { getTimeZone } from "../../preferences.ts";
 import { changeHref, navigate, useRoute } from "../../router.ts";
 import { Button, parsePage } from "../../ui/index.ts";
 import { Answer, type ViewProps } from "./Answer.tsx";
@@ -12,9 +14,18 @@ import { PagedTable, writePage } from "./paging.tsx";
 import type { Key, Plan, Point } from "./plan.ts";
 import { listOrder, writeAnswer } from "./queries.ts";
 
+const HOUR_MS = 3_600_000;
+
+/** When the clocks go back, only their offsets tell two hours apart. */
+function describeHour(value: string): string {
+  const [text, time] = [formatTime(value), Date.parse(value)];
+  if (!time || [time - HOUR_MS, time + HOUR_MS].every((other) => formatTime(other) !== text)) return text;
+  return `${text} ${new Intl.DateTimeFormat("en", { timeZone: getTimeZone(), timeZoneName: "shortOffset" }).formatToParts(time).at(-1)!.value}`;
+}
+
 export function describeKey({ grain, field }: Key, value: string | null): string {
-  if (value === null) return t.unknown;
-  if (grain === "hour") return field.type.includes("with time zone") ? formatTime(value) : value.replace("T", " ");
+  if (!value) return describeValue(value);
+  if (grain === "hour") return field.type.includes("with time zone") ? describeHour(value) : value.replace("T", " ");
   if (grain === "year" || grain === "month") return value.replace(grain === "year" ? /-01-01$/ : /-01$/, "");
   return grain === "quarter" ? value.replace(/-(\d\d)-01$/, (_, month) => ` Q${Math.ceil(month / 3)}`) : value;
 }
@@ -50,7 +61,7 @@ export function Table({ onOpen, ...view }: ViewProps): JSX.Element {
           onChange={({ sort, page }) => navigate(changeHref({ sort: sort ? String(sort) : null, page: String(page) }), { replace: true })}
           columns={[
             ...asked.keys.map((key, n) => ({ title: key.name, isSortable: true, render: (row: Row) => (
-              <span class={row[key.name] === null ? "null" : "cell"}>{describeKey(key, readPoint(asked, row)[n])}</span>
+              <span class={(row[key.name] ?? "") === "" ? "null" : "cell"}>{describeKey(key, readPoint(asked, row)[n])}</span>
             ) })),
             ...asked.values.map(({ name, measure }) => (
               { title: name, isSortable: true, isNumeric: true, render: (row: Row) => formatMeasure(row[name], plan.question.format || measure.format) }

@@ -11,12 +11,23 @@ export function isNumber(text: string): boolean {
   return /^-?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text);
 }
 
+/** The page prints numbers as 1,000, so it reads them that way too. */
+function ungroupDigits(text: string): string {
+  return /^-?[1-9]\d{0,2}(,\d{3})+(\.\d*)?$/.test(text) ? text.replaceAll(",", "") : text;
+}
+
+/** The first value that a numeric field cannot be compared with. */
+export function findNonNumber({ kind }: Field, { op, values }: Comparison): string | undefined {
+  if (kind !== "number" || op.endsWith("_set")) return undefined;
+  return values.find((value) => value && !isNumber(ungroupDigits(value).replace(/^\+/, "")) && !/^(NaN|-?Infinity)$/i.test(value));
+}
+
 /** Undefined for an operator that does not exist. */
 export function writeCondition(field: Field, { op, values }: Comparison): string | undefined {
   const positive = NEGATIONS.get(op);
   if (positive) return `(${writeCondition(field, { op: positive, values })}) IS NOT TRUE`;
   // Unquoted, 1.5 can be compared with an integer. Quoted, 0.1 equals the nearest `real`.
-  const literals = values.map((value) => (field.kind === "number" && field.type !== "real" && isNumber(value) ? value : quoteLiteral(value)));
+  const literals = (field.kind === "number" ? values.map(ungroupDigits) : values).map((value) => (field.kind === "number" && field.type !== "real" && isNumber(value) ? value : quoteLiteral(value)));
   const [first, second] = literals;
   const sql = field.type.startsWith("timestamp") && isDate(values[0] ?? "") ? `${field.sql}::date` : field.sql;
   const match = (before: string, after: string): string => `${sql} ILIKE ${quoteLiteral(before + values[0].replace(/[\\%_]/g, "\\$&") + after)}`;

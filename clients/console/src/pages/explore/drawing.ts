@@ -1,11 +1,12 @@
 // Chooses the mark that fits a plan, and writes its call of chart().
 
 import { quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
+import { claimName } from "../../object/columns.ts";
 import { nest } from "./clauses.ts";
 import { isNumber } from "./condition.ts";
 import { t } from "./messages.ts";
 import type { Journey, Plan } from "./plan.ts";
-import { listOrder, writeAnswer, writeSorted } from "./queries.ts";
+import { listOrder, writeAnswer, writeFilledAnswer, writeSorted } from "./queries.ts";
 import type { Grain } from "./time.ts";
 
 export type Mark = keyof typeof t.marks;
@@ -93,11 +94,36 @@ function listMappings(plan: Plan, mark: Mark): string[] {
   return [...mappings, writeMapping(mark === "heatmap" ? "color" : "y", values[0])];
 }
 
+/** The columns of a chart that has a panel for each measure: its name, and its value in both periods. */
+function listPairColumns({ keys }: Plan): string[] {
+  const taken = new Set([keys[0].name]);
+  return [t.alertMeasure, t.currentPeriod, t.previousPeriod].map((label) => quoteIdentifier(claimName(label, taken)));
+}
+
+/** Left to itself, chart() may give each column a panel and a scale, but the two periods of a measure need the same. */
+function showsPairs({ keys, compares }: Plan, mark: Mark): boolean {
+  return compares && keys.length === 1 && (mark === "line" || mark === "bar");
+}
+
+function writeChartRows(plan: Plan, mark: Mark): string {
+  const { keys, values, journey } = plan;
+  if (isTable(mark) || journey) return writeSorted(writeAnswer(plan), listOrder(plan));
+  const isFilled = keys[0]?.grain && (mark === "line" || mark === "area" || (mark === "kpi" && values[0].measure.isTotal));
+  const rows = (isFilled ? writeFilledAnswer : writeAnswer)(plan);
+  if (!showsPairs(plan, mark) || values.length === 2) return rows;
+  const [key, ...names] = [...keys, ...values].map(({ name }) => quoteIdentifier(name));
+  const pairs = values.flatMap(({ name, isPrevious }, n) => (isPrevious ? [] : [`SELECT ${key}, ${quoteLiteral(name)}, ${names[n]}, ${names[n + 1]} FROM wide`]));
+  return `WITH wide AS ${nest(rows)}\nSELECT * FROM ${nest(pairs.join("\nUNION ALL "))} pairs (${[key, ...listPairColumns(plan)].join(", ")})`;
+}
+
 function listLayers(plan: Plan, mark: Mark): string[] {
-  const { keys, values, compares } = plan;
+  const { keys, values } = plan;
   if (mark === "pivot") return [`mark => 'table', table_pivot => ${quoteLiteral(keys[isSwapped(plan) ? 0 : 1].name)}`];
-  if (mark !== "line" || !compares || keys.length > 1 || values.length > 2) return [[`mark => '${mark}'`, ...listMappings(plan, mark)].join(", ")];
-  return values.map((value, n) => `draw => 'line', ${writeMapping("x", keys[0])}, ${writeMapping("y", value)}${n ? ", linetype => 'dashed'" : ""}`);
+  if (!showsPairs(plan, mark)) return [[`mark => '${mark}'`, ...listMappings(plan, mark)].join(", ")];
+  const [facet, ...pair] = values.length > 2 ? listPairColumns(plan) : ["", ...values.map(({ name }) => quoteIdentifier(name))];
+  return [...(facet ? ["free => 'y', y_label => ''"] : []), ...pair.map((value, n) => (
+    `draw => '${mark}', ${writeMapping("x", keys[0])}, y => ${value}${facet && `, facet => ${facet}`}${mark === "bar" ? ", position => 'dodge'" : n ? ", linetype => 'dashed'" : ""}`
+  ))];
 }
 
 /** The arguments of chart(). `display` has the options that a saved chart leaves to its reader. */
@@ -112,5 +138,5 @@ export function writeChartArguments(plan: Plan, display: Record<string, string |
     ...listLayers(plan, mark),
     ...(takesGoal(mark) && isNumber(question.goal) ? [`place => 'rule', y => ${question.goal}, label => ${quoteLiteral(t.goal)}`] : []),
   ];
-  return `${nest(isTable(mark) || plan.journey ? writeSorted(writeAnswer(plan), listOrder(plan)) : writeAnswer(plan))}, ${lines.join(",\n  ")}`;
+  return `${nest(writeChartRows(plan, mark))}, ${lines.join(",\n  ")}`;
 }

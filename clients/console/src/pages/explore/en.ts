@@ -17,11 +17,13 @@ export const en = {
   grain: "Time grain", noGrain: "In total", byGrain: (grain: string) => `By ${grain.toLowerCase()}`,
   grains: { hour: "Hour", day: "Day", week: "Week", month: "Month", quarter: "Quarter", year: "Year" },
   compare: "Compare with the previous period", previousOf: (measure: string) => `Previous: ${measure}`,
+  currentPeriod: "Current period", previousPeriod: "Previous period",
   filters: "Filters", addFilter: "Add a filter", removeFilter: "Remove this filter",
+  notNumber: (text: string) => `“${text}” is not a number, so this filter is not applied.`,
   noRows: "This table has no rows", emptiedBy: (filter: string) => `No rows are left after the filter “${filter}”`,
   rowsBefore: (count: string) => `Rows before it: ${count}`,
 
-  answer: "Answer", unknown: "Unknown", mark: "Chart type", title: "Title", format: "Number format", goalLine: "Goal line", goal: "Goal",
+  answer: "Answer", mark: "Chart type", title: "Title", format: "Number format", goalLine: "Goal line", goal: "Goal",
   marks: {
     line: "Line", bar: "Bar", area: "Area", donut: "Donut", heatmap: "Heatmap", kpi: "Big number", table: "Table",
     pivot: "Pivot table", funnel: "Funnel", cohort: "Cohorts", sankey: "Flows",
@@ -45,7 +47,7 @@ export const en = {
   firstEvent: "First event", comeback: "Return event", periods: "Periods", cohort: "Cohort", retained: "Share",
   later: (grain: string) => `${grain}s later`, lastPeriod: "The last period of a cohort may still be under way.",
   direction: "Direction", starting: "Starting with", ending: "Ending with", pathEvent: "Event of the path", source: "From", target: "To",
-  pathsFrom: (event: string) => `Paths from ${event}`, pathsTo: (event: string) => `Paths to ${event}`,
+  pathsFrom: (event: string) => `Paths from ${event}`, pathsTo: (event: string) => `Paths to ${event}`, pathStart: "(start)", pathEnd: "(end)",
 
   showPeople: "Show its people", makeSegment: "Make a segment", who: "Who", createSegment: "Create the segment",
   reached: "Those who reached this step", left: "Those who left at this step", wholeCohort: "The whole cohort",
@@ -58,7 +60,7 @@ export const en = {
 
   createAlert: "Create an alert", alertMeasure: "Measure", fireWhen: "Fire when it is", above: "Above", below: "Below", threshold: "Threshold",
   lookBack: "Measured over the last", checkEvery: "Checked every", firesWithoutRows: "Also fire if there are no rows",
-  eachOf: (fields: string[]) => `Each value of ${list(fields)} is watched on its own.`, onlyRows: (filters: string[]) => `Filters: ${filters.join("; ")}`,
+  eachOf: (fields: string[]) => `Each value of ${list(fields)} is watched on its own, from the first check that finds rows for it.`, onlyRows: (filters: string[]) => `Filters: ${filters.join("; ")}`,
 
   copyLink: "Copy link", saveTitle: "Save as chart", saved: (name: string) => `Saved ${name}`, savedAs: "Saved chart:",
   replaces: "This replaces the chart. Another name saves a copy.",

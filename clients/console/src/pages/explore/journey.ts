@@ -1,6 +1,7 @@
 // The queries of a funnel, of retention and of paths, and those of the people behind their marks.
 
 import { quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
+import { terms } from "../../comparison/messages.ts";
 import { hasAmount } from "../../comparison/model.ts";
 import { nest, writeFrom, writeSelect } from "./clauses.ts";
 import { t } from "./messages.ts";
@@ -35,6 +36,14 @@ function writeCohortEvents(plan: Plan): string {
   return `SELECT person, at, ${active} AS active\nFROM ${nest(writeEvents(plan))} events${anchor && `\nQUALIFY at >= ${start}`}`;
 }
 
+/** A path consists of links, so one more event before or after each person's keeps those who have no other. */
+function writePathEvents(plan: Plan): string {
+  const [time, name] = plan.journey!.isBackward ? ["min(at) -", t.pathStart] : ["max(at) +", t.pathEnd];
+  return `WITH known AS (SELECT * FROM ${nest(writeEvents(plan))} events WHERE at IS NOT NULL AND event IS NOT NULL)
+SELECT person, at, coalesce(nullif(event, ''), ${quoteLiteral(terms.emptyText)}) AS event FROM known
+UNION ALL SELECT person, ${time} interval '1 day', ${quoteLiteral(name)} FROM known GROUP BY person`;
+}
+
 function writeCall(plan: Plan): string {
   const { question: { steps, within, grain, anchor }, journey } = plan;
   const { kind, breakdown, depth, isBackward } = journey!;
@@ -45,7 +54,7 @@ function writeCall(plan: Plan): string {
   if (kind === "paths") {
     // Each position also has a node for the other events.
     const top = Math.floor(SANKEY_NODES_MAX / (depth + 1)) - 1;
-    return call("paths", writeEvents(plan), "event => event", anchor && `${isBackward ? "finish" : "start"} => ${quoteLiteral(anchor)}`, `depth => ${depth}`, `top => ${top}`);
+    return call("paths", writePathEvents(plan), "event => event", anchor && `${isBackward ? "finish" : "start"} => ${quoteLiteral(anchor)}`, `depth => ${depth}`, `top => ${top}`);
   }
   return call("funnel", writeEvents(plan), "event => event", `steps => ARRAY[${steps.map(quoteLiteral).join(", ")}]`,
     hasAmount(within) && `within => ${quoteLiteral(within)}`, breakdown && "by => breakdown");
@@ -95,13 +104,11 @@ function listPathAudiences(plan: Plan, point: Point): Audience[] {
   const [{ anchor }, { depth, isBackward }] = [plan.question, plan.journey!];
   const nodes = [...new Set(point)].map(parseNode);
   if (nodes.some(([, event]) => event === "(other)")) return [];
-  const known = `SELECT * FROM ${nest(writeEvents(plan))} events\nWHERE at IS NOT NULL AND event IS NOT NULL`;
-  const changes = `${known}\nQUALIFY event IS DISTINCT FROM lag(event) OVER (PARTITION BY person ORDER BY at, event)`;
+  const changes = `SELECT * FROM ${nest(writePathEvents(plan))} events\nQUALIFY event IS DISTINCT FROM lag(event) OVER (PARTITION BY person ORDER BY at, event)`;
   const paths = `SELECT person, array_agg(event ORDER BY at, event) AS path FROM ${nest(changes)} changes GROUP BY person`;
   const read = (offset: number): string => `path[${anchor ? `array_position(path, ${quoteLiteral(anchor)})` : 1} + ${offset}]`;
   const conditions = nodes.map(([position, event]) => `${read(position - 1 - (isBackward ? depth : 0))} = ${quoteLiteral(event)}`);
-  // Someone with only one event has no path.
-  return [{ label: t.passed, sql: `SELECT person FROM ${nest(paths)} paths\nWHERE ${[...conditions, `${read(isBackward ? -1 : 1)} IS NOT NULL`].join("\n  AND ")}` }];
+  return [{ label: t.passed, sql: `SELECT person FROM ${nest(paths)} paths\nWHERE ${conditions.join("\n  AND ")}` }];
 }
 
 /** The first has the people that the mark counts. Empty for a mark that stands for several events. */

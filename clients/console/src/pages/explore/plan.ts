@@ -1,15 +1,15 @@
 // A question resolved against its source: the columns of its answer, and the conditions on its rows.
 
-import { describeOperator } from "../../comparison/controls.tsx";
+import { describeOperator, describeValue } from "../../comparison/controls.tsx";
 import { terms } from "../../comparison/messages.ts";
 import { type Comparison, isComplete } from "../../comparison/model.ts";
 import { translateValue } from "../../i18n/index.ts";
 import { claimName } from "../../object/columns.ts";
-import { writeCondition } from "./condition.ts";
+import { findNonNumber, writeCondition } from "./condition.ts";
 import { t } from "./messages.ts";
 import type { Question } from "./question.ts";
 import { type Field, type Measure, type Source, findField, listMeasures } from "./source.ts";
-import { COHORT_GRAINS, type Grain, type Period, listGrains, writeBucket, writePeriod } from "./time.ts";
+import { COHORT_GRAINS, type Grain, type Period, listGrains, writeBucket, writeHasPrevious, writePeriod } from "./time.ts";
 
 /** A column of the answer that is grouped by. */
 export interface Key {
@@ -24,6 +24,7 @@ export interface Value {
   name: string;
   sql: string;
   measure: Measure;
+  isPrevious?: boolean;
 }
 
 export interface Condition {
@@ -82,7 +83,7 @@ function createNamer(): (label: string) => string {
 }
 
 function describeComparison({ label, kind }: Field, { op, values }: Comparison): string {
-  return [label, describeOperator(kind, op), values.join(op === "between" ? ` ${terms.rangeTo} ` : ", ")].join(" ").trim();
+  return [label, describeOperator(kind, op), values.map(describeValue).join(op === "between" ? ` ${terms.rangeTo} ` : ", ")].join(" ").trim();
 }
 
 function describeRange(time: Field, { range, from, to }: Question): string {
@@ -93,7 +94,7 @@ function describeRange(time: Field, { range, from, to }: Question): string {
 function listFilterConditions(source: Source, { filters }: Question): Condition[] {
   return filters.flatMap((filter, n) => {
     const field = demand(findField(source, filter.field), filter.field);
-    if (!isComplete(filter)) return [];
+    if (!isComplete(filter) || findNonNumber(field, filter) !== undefined) return [];
     const description = describeComparison(field, filter);
     return [{ sql: demand(writeCondition(field, filter), filter.op), description, removal: { filters: filters.toSpliced(n, 1) } }];
   });
@@ -113,11 +114,17 @@ function createMeasurePlan(source: Source, question: Question): Plan {
     const field = demand(findField(source, id), id);
     keys.push({ name: createName(field.label), sql: field.sql, field });
   }
+  const hasPrevious = compares && keys[0]?.grain && writeHasPrevious(period, keys[0].sql, keys[0].grain);
   const values = question.measures.flatMap((id): Value[] => {
     const measure = demand(measures.find((other) => other.id === id), id.replace(/^\w+:/, ""));
     const { label, sql } = measure;
     if (!compares) return [{ name: createName(label), sql, measure }];
-    return [[label, period.current], [t.previousOf(label), period.previous]].map(([text, when]) => ({ name: createName(text!), sql: `${sql} FILTER (WHERE ${when})`, measure }));
+    const [current, previous] = [period.current, period.previous].map((when) => `${sql} FILTER (WHERE ${when})`);
+    return [
+      { name: createName(label), sql: current, measure },
+      // February 30 has no count, rather than one of 0.
+      { name: createName(t.previousOf(label)), sql: hasPrevious ? `CASE WHEN ${hasPrevious} THEN ${previous} END` : previous, measure, isPrevious: true },
+    ];
   });
   const conditions = listFilterConditions(source, question);
   if (period) {

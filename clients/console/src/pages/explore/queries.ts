@@ -5,6 +5,10 @@ import { nest, writeFrom, writeSelect } from "./clauses.ts";
 import { writeJourney } from "./journey.ts";
 import type { Key, Plan, Value } from "./plan.ts";
 import type { Field, Source } from "./source.ts";
+import { writeBucket, writeHasPrevious, writeStep } from "./time.ts";
+
+/** Beyond this many points, chart() samples its rows and periods are too narrow to be seen. */
+const FILLED_POINTS_MAX = 20_000;
 
 function writeGrouped(plan: Plan, keys: Key[], values: Value[]): string {
   return `${writeSelect([...keys, ...values])}\n${writeFrom(plan)}${keys.length > 0 ? `\nGROUP BY ${keys.map((_, n) => n + 1).join(", ")}` : ""}`;
@@ -20,6 +24,33 @@ export function writeAnswer(plan: Plan): string {
   const group = keys.find(({ grain }) => !grain)!;
   const [leaders, name] = [writeGrouped(plan, [group], [values[0]]) + ranking, quoteIdentifier(group.name)];
   return `SELECT answer.* FROM ${nest(all)} answer JOIN ${nest(leaders)} leaders ON answer.${name} IS NOT DISTINCT FROM leaders.${name}`;
+}
+
+/**
+ * The answer with a row for each period of each group, so that a line does not run through those without rows: a total is 0 there,
+ * and any other value NULL. The join is outside the SELECT that names the source, which is where a dashboard puts its filters.
+ */
+export function writeFilledAnswer(plan: Plan): string {
+  const { keys, values, period } = plan;
+  const [names, grain] = [keys.map(({ name }) => quoteIdentifier(name)), keys[0].grain!];
+  const [time, step] = [names[0], writeStep(grain)];
+  // The future is not 0 yet.
+  const [first, last] = period?.start
+    ? [writeBucket(period.start, grain), `greatest(max(${time}), least(now(), ${period.end} - interval '1 second'))`] : [`min(${time})`, `max(${time})`];
+  const type = grain === "hour" ? keys[0].field.type : "timestamp";
+  const series = `generate_series(${first}::${type}, least(${last}, ${first} + ${FILLED_POINTS_MAX} * ${step})::${type}, ${step})`;
+  const periods = `SELECT ${series}${grain === "hour" ? "" : "::date"} AS ${time}\nFROM answer WHERE isfinite(${time}) HAVING count(*) > 0`;
+  const groups = `SELECT DISTINCT ${names.slice(1).join(", ") || "true"} FROM answer`;
+  const grid = `SELECT ${names.join(", ")} FROM answer
+UNION SELECT ${names.join(", ")} FROM periods, groups WHERE (SELECT count(*) FROM periods) * (SELECT count(*) FROM groups) <= ${FILLED_POINTS_MAX}`;
+  const hasPrevious = period && writeHasPrevious(period, `grid.${time}`, grain);
+  const filled = values.map(({ name, measure, isPrevious }) => {
+    const sql = measure.isTotal ? `coalesce(${quoteIdentifier(name)}, '0')` : quoteIdentifier(name);
+    return { name, sql: isPrevious && hasPrevious ? `CASE WHEN ${hasPrevious} THEN ${sql} END` : sql };
+  });
+  return `WITH answer AS ${nest(writeAnswer(plan))}, periods AS ${nest(periods)}, groups AS (${groups})
+${writeSelect([...keys.map(({ name }, n) => ({ name, sql: `grid.${names[n]}` })), ...filled])}
+FROM ${nest(grid)} grid LEFT JOIN answer ON ${names.map((name) => `grid.${name} IS NOT DISTINCT FROM answer.${name}`).join(" AND ")}`;
 }
 
 /** Positions of columns, negative for descending: by time, and then the largest first. */
@@ -61,6 +92,6 @@ export function writeSpan(plan: Plan): string {
 
 /** The most frequent values that contain the text $1. */
 export function writeSuggestions(source: Source, { sql }: Field): string {
-  return `SELECT ARRAY(SELECT ${sql}::text FROM ${quoteName(source)} WHERE ${sql}::text <> '' AND strpos(lower(${sql}::text), lower($1)) > 0
+  return `SELECT ARRAY(SELECT ${sql}::text FROM ${quoteName(source)} WHERE strpos(lower(${sql}::text), lower($1)) > 0
 GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT 50) AS found`;
 }

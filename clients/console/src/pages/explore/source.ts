@@ -26,6 +26,8 @@ export interface Measure {
   format?: string | null;
   /** Whether the values of groups add up to the whole. */
   isAdditive: boolean;
+  /** A sum or a count, which is 0 without rows. */
+  isTotal?: boolean;
 }
 
 export interface Source extends QualifiedName {
@@ -70,7 +72,8 @@ function createJsonField(column: Field, keys: string[], isNumber: boolean): Fiel
   const [value, text] = ["->", "->>"].map((last) => column.sql + keys.map((key, n) => (n === keys.length - 1 ? last : "->") + quoteLiteral(key)).join(""));
   // Rows outside the sample may hold something other than a number.
   const sql = isNumber ? `(CASE WHEN jsonb_typeof(${value}) = 'number' THEN (${text})::numeric END)` : `(${text})`;
-  const names = { id: [column.id, ...keys].join("->"), label: [column.label, ...keys].join(".") };
+  // The quotes tell the key `a.b` from `b` inside `a`.
+  const names = { id: [column.id, ...keys].join("->"), label: [column.label, ...keys.map((key) => (/^$|^"|\./.test(key) ? JSON.stringify(key) : key))].join(".") };
   return { ...column, ...names, sql, type: isNumber ? "numeric" : "text", kind: isNumber ? "number" : "text" };
 }
 
@@ -87,7 +90,11 @@ WHERE jsonb_typeof(coalesce(b.value, a.value)) IN ('string', 'number', 'boolean'
 }
 
 function readMeasure({ name, label, format, expression }: MeasureRow): Measure {
-  return { id: `measure:${name}`, label, format, sql: `MEASURE(${quoteIdentifier(name)})`, isAdditive: /^(sum|count)\((?!\s*distinct\b)[^()]*\)$/i.test(expression) };
+  // Only the outermost call matters, so what is inside brackets is removed.
+  let outline = expression.replace(/'[^']*'|"[^"]*"/g, "");
+  while (/\([^()]*\)/.test(outline)) outline = outline.replace(/\([^()]*\)/g, "·");
+  const isTotal = /^(sum|count)·(\s*filter\s*·)?$/i.test(outline);
+  return { id: `measure:${name}`, label, format, sql: `MEASURE(${quoteIdentifier(name)})`, isTotal, isAdditive: isTotal && !/^\w+\(\s*distinct\b/i.test(expression) };
 }
 
 /** Null if there is no such table. */
@@ -116,12 +123,13 @@ export function listGroupFields({ fields }: Source): Field[] {
 
 /** Those that metrics declare, or those that the types of a table imply. */
 export function listMeasures({ isMetrics, declared, fields }: Source): Measure[] {
-  const count = { id: "count", label: t.rowCount, sql: "count(*)", isAdditive: true };
+  const count = { id: "count", label: t.rowCount, sql: "count(*)", isAdditive: true, isTotal: true };
   if (isMetrics) return [...declared, count];
   const implied = Object.entries(t.functions).flatMap(([name, describe]) => (
-    fields.filter(({ kind }) => (name === "distinct" ? kind !== "other" : kind === "number")).map(({ id, label, sql }): Measure => (
-      { id: `${name}:${id}`, label: describe(label), sql: name === "distinct" ? `count(DISTINCT ${sql})` : `${name}(${sql})`, isAdditive: name === "sum" }
-    ))
+    fields.filter(({ kind }) => (name === "distinct" ? kind !== "other" : kind === "number")).map(({ id, label, sql }): Measure => ({
+      id: `${name}:${id}`, label: describe(label), sql: name === "distinct" ? `count(DISTINCT ${sql})` : `${name}(${sql})`,
+      isAdditive: name === "sum", isTotal: name === "sum" || name === "distinct",
+    }))
   ));
   return [count, ...implied];
 }

@@ -44,42 +44,70 @@ export function isDate(text: string): boolean {
 export interface Period {
   /** Conditions on the time. */
   current: string;
-  /** Absent if the range is open. */
+  /** This and the following are absent if the range is open. */
   previous?: string;
   /** The time, with that of the previous period moved onto the current one. */
   aligned?: string;
+  start?: string;
+  /** Exclusive. */
+  end?: string;
+  /** The interval between the two periods, if some buckets of one may have no match in the other. */
+  unevenLength?: string;
 }
 
 function writeInterval(count: number, unit: string): string {
   return `interval '${count} ${unit}${count === 1 ? "" : "s"}'`;
 }
 
-function writeBounded(time: string, start: string, end: string, length: string, previousEnd = start): Period {
+export function writeStep(grain: Grain): string {
+  return grain === "quarter" ? writeInterval(3, "month") : writeInterval(1, grain);
+}
+
+/** Adding an interval moves a day that a month lacks, or an hour that the clock skips, onto another one. Such a time does not come back. */
+function writeHasMatch(time: string, length: string, isPrevious = false): string {
+  const [there, back] = isPrevious ? "+-" : "-+";
+  return `${time} ${there} ${length} ${back} ${length} = ${time}`;
+}
+
+/** The condition that the previous period has a match for a bucket of the current one. Undefined if it has one for all. */
+export function writeHasPrevious({ unevenLength, end }: Period, bucket: string, grain: Grain): string | undefined {
+  // At most three days in a row lack a match, so a week has one unless the range cuts it short.
+  return unevenLength && writeHasMatch(bucket, unevenLength) + (grain === "week" ? ` OR ${bucket} + 3 < ${end}` : "");
+}
+
+function writeBounded(time: string, grain: string, start: string, end: string, length: string, previousEnd = start): Period {
+  const isUneven = grain === "hour" || ((grain === "day" || grain === "week") && !length.includes("day"));
+  const moved = grain === "hour" ? time : `${time}::date`;
   return {
     current: `${time} >= ${start} AND ${time} < ${end}`,
-    previous: `${time} >= ${start} - ${length} AND ${time} < ${previousEnd}`,
-    aligned: `CASE WHEN ${time} < ${start} THEN ${time} + ${length} ELSE ${time} END`,
+    previous: `${time} >= ${start} - ${length} AND ${time} < ${previousEnd}${isUneven ? ` AND ${writeHasMatch(moved, length, true)}` : ""}`,
+    aligned: `CASE WHEN ${time} < ${start} THEN ${moved} + ${length} ELSE ${moved} END`,
+    start, end, unevenLength: isUneven ? length : undefined,
   };
 }
 
-function writeCustom(time: string, from: string, to: string): Period | undefined {
+function writeCustom(time: string, { from, to, grain }: Question): Period | undefined {
   const [start, end] = [`date ${quoteLiteral(from)}`, `date ${quoteLiteral(to)} + 1`];
   if (!isDate(to)) return isDate(from) ? { current: `${time} >= ${start}` } : undefined;
   if (!isDate(from)) return { current: `${time} < ${end}` };
   const [first, after] = [new Date(from), new Date(Date.parse(to) + DAY_MS)];
   const months = (after.getUTCFullYear() - first.getUTCFullYear()) * 12 + after.getUTCMonth() - first.getUTCMonth();
   const isWholeMonths = first.getUTCDate() === 1 && after.getUTCDate() === 1;
-  return writeBounded(time, start, end, isWholeMonths ? writeInterval(months, "month") : writeInterval((+after - +first) / DAY_MS, "day"));
+  return writeBounded(time, grain, start, end, isWholeMonths ? writeInterval(months, "month") : writeInterval((+after - +first) / DAY_MS, "day"));
 }
 
-export function writePeriod({ sql: time }: Field, { range, from, to }: Question): Period | undefined {
-  if (range === "custom") return writeCustom(time, from, to);
+export function writePeriod({ sql: time }: Field, question: Question): Period | undefined {
+  const { range, grain } = question;
+  if (range === "custom") return writeCustom(time, question);
   if (!Object.hasOwn(RANGES, range)) return undefined;
   const [unit, count, isPast] = RANGES[range];
   const move = (steps: number): string => `date_trunc('${unit}', now())${steps ? ` ${steps < 0 ? "-" : "+"} ${writeInterval(Math.abs(steps), unit)}` : ""}`;
   const length = writeInterval(count, unit);
-  // A period that is under way is compared with as much of the previous one.
-  return isPast ? writeBounded(time, move(-count), move(0), length) : writeBounded(time, move(1 - count), move(1), length, `now() - ${length}`);
+  if (isPast) return writeBounded(time, grain, move(-count), move(0), length);
+  // A period that is under way is compared with as much of the previous one. On March 30, that is all of February.
+  const then = `now() - ${length}`;
+  const previousEnd = unit === "day" ? then : `CASE WHEN ${writeHasMatch("current_date", length)} THEN ${then} ELSE (${then})::date + 1 END`;
+  return writeBounded(time, grain, move(1 - count), move(1), length, previousEnd);
 }
 
 export function writeBucket(time: string, grain: Grain): string {

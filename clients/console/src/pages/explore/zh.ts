@@ -17,11 +17,13 @@ export const zh: typeof en = {
   grain: "时间粒度", noGrain: "合计", byGrain: (grain) => `按${grain}`,
   grains: { hour: "小时", day: "日", week: "周", month: "月", quarter: "季度", year: "年" },
   compare: "与上期对比", previousOf: (measure) => `上期：${measure}`,
+  currentPeriod: "本期", previousPeriod: "上期",
   filters: "筛选", addFilter: "添加筛选", removeFilter: "移除此筛选",
+  notNumber: (text) => `“${text}”不是数字，此筛选未生效。`,
   noRows: "此表没有数据", emptiedBy: (filter) => `经过筛选“${filter}”后没有数据`,
   rowsBefore: (count) => `在此之前有 ${count} 行`,
 
-  answer: "结果", unknown: "未知", mark: "图表类型", title: "标题", format: "数字格式", goalLine: "目标线", goal: "目标",
+  answer: "结果", mark: "图表类型", title: "标题", format: "数字格式", goalLine: "目标线", goal: "目标",
   marks: {
     line: "折线图", bar: "柱状图", area: "面积图", donut: "环形图", heatmap: "热力图", kpi: "指标卡", table: "表格",
     pivot: "透视表", funnel: "漏斗图", cohort: "留存图", sankey: "桑基图",
@@ -45,7 +47,7 @@ export const zh: typeof en = {
   firstEvent: "初始事件", comeback: "回访事件", periods: "期数", cohort: "同期群", retained: "留存率",
   later: (grain) => `间隔（${grain}）`, lastPeriod: "每个同期群的最后一期可能尚未结束。",
   direction: "方向", starting: "作为起点", ending: "作为终点", pathEvent: "路径事件", source: "从", target: "到",
-  pathsFrom: (event) => `${event} 之后的路径`, pathsTo: (event) => `${event} 之前的路径`,
+  pathsFrom: (event) => `${event} 之后的路径`, pathsTo: (event) => `${event} 之前的路径`, pathStart: "（开始）", pathEnd: "（结束）",
 
   showPeople: "查看用户", makeSegment: "存为分群", who: "人群", createSegment: "创建分群",
   reached: "到达此步的用户", left: "在此步流失的用户", wholeCohort: "整个同期群",
@@ -58,7 +60,7 @@ export const zh: typeof en = {
 
   createAlert: "创建告警", alertMeasure: "指标", fireWhen: "触发条件", above: "高于", below: "低于", threshold: "阈值",
   lookBack: "统计最近", checkEvery: "检查间隔", firesWithoutRows: "没有数据时也触发",
-  eachOf: (fields) => `${fields.join("、")} 的每个值单独监控。`, onlyRows: (filters) => `筛选：${filters.join("；")}`,
+  eachOf: (fields) => `${fields.join("、")} 的每个值单独监控，从首次检查到其数据时开始。`, onlyRows: (filters) => `筛选：${filters.join("；")}`,
 
   copyLink: "复制链接", saveTitle: "保存为图表", saved: (name) => `已保存 ${name}`, savedAs: "已保存的图表：",
   replaces: "这将替换该图表。使用其他名称可另存一份。",
