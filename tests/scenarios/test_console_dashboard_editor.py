@@ -219,8 +219,7 @@ class Filters(EditorTest):
         click(page, "Save as chart")
         page.get_by_label("Add to a dashboard").select_option(label="shop")
         click(page, "Save")
-        expect(find_group(page, "Row 3")).to_contain_text("asked")
-        save(page)
+        expect(find_group(page, "above")).to_be_visible()
         self.assertEqual(self.db.run("SHOW CREATE DASHBOARD shop").split(), f"{before}, ROW (asked)".split())
         self.assert_number(page, "asked", "SELECT count(*) FROM orders WHERE id = 7 AND amount = 7")
 
