@@ -133,7 +133,7 @@ class FromExplore(BacktestTest):
         warning = re.compile(r"Already without rows: (B, \(null\)|\(null\), B)\. A new alert will not fire")
         expect(find_backtest(page)).to_contain_text(warning)
         page.get_by_label("Also fire if there are no rows").uncheck()
-        expect(find_backtest(page).get_by_role("status")).to_contain_text("fired 0 times")
+        expect(find_backtest(page)).to_contain_text("fired 0 times")
         expect(find_backtest(page)).not_to_contain_text(warning)
 
     def test_dates_count_in_whole_days(self):
