@@ -394,6 +394,32 @@ class FirstGuesses(ChartTest):
             self.assertEqual(([row["column2"] for row in chart.rows], chart.warnings), ([-800, -300, -60], ""))
             self.assertIn("Highest −60 (fun), lowest −800 (rent)", chart.alt_text)
 
+    def test_a_donut_without_its_negative_parts_claims_no_total(self):
+        labels = self.draw("SELECT * FROM (VALUES ('a', 590), ('b', -300)) t (kind, amount)", "mark => 'donut'").labels
+        self.assertEqual(labels, ["Negative values are not shown", "a 100%"])
+
+    def test_distinct_groups_have_distinct_marks(self):
+        def list_marks(query, options):
+            page = self.db.run(f"SELECT convert_from(image, 'UTF8') FROM chart(({query}), {options}, format => 'html')")
+            return sorted(re.findall(r' data-(x|null|color)="([^"]*)"', page)), page
+
+        first = 1790000000000000001
+        self.db.run(f"""CREATE TABLE ads AS SELECT {first} + i % 3 AS id, 1 AS amount FROM generate_series(1, 30000) i;
+                        INSERT INTO ads VALUES (7, 1), (NULL, 1)""")
+        ids = [str(first + n) for n in range(3)] + ["7"]
+        for query in "SELECT id, sum(amount) AS amount FROM ads GROUP BY 1", "SELECT * FROM ads":
+            for mark in "bar", "donut":
+                marks, _ = list_marks(query, f"x => id, y => amount, mark => '{mark}'")
+                self.assertEqual(marks, [("null", "x")] + [("x", one) for one in ids], (query, mark))
+        table = self.draw("SELECT id, sum(amount) AS amount FROM ads GROUP BY 1", "mark => 'table'")
+        self.assertLessEqual(set(ids), set(table.labels))
+        times = f"SELECT {first} + i * 1000000000::bigint AS at, i AS amount FROM generate_series(1, 100) i"
+        self.assertEqual(len(self.draw(times, "x => at, y => amount, mark => 'bar'").rows), 100)
+
+        marks, page = list_marks("SELECT * FROM (VALUES (NULL, 1), ('(null)', 2), ('', 3)) t (k, n)", "mark => 'bar'")
+        self.assertEqual(marks, [("null", "x"), ("x", ""), ("x", "(null)")])
+        self.assertIn(">(empty)<", page)
+
     def test_null_is_a_category_among_numbers(self):
         for mark in ("bar", "pie", "funnel", "box"):
             chart = self.draw("VALUES (0, 5), (NULL, 9), (1, 3)", f"mark => '{mark}'")

@@ -5,13 +5,14 @@ mod categories;
 mod domain;
 mod measures;
 mod pivot;
-mod raw;
+pub(crate) mod raw;
 
 use sightline_types::chart_words::Channel::{self, Color, Facet, High, Low, X, XEnd, Y};
 
 use self::categories::{Order, Rest, Rule};
 pub(crate) use self::domain::{Breaks, Domain};
 use crate::number::{self, CurrencyLocale, Unit};
+use crate::sketch::long_integers::decode_long_integers;
 use crate::sketch::{Bins, Row, renumber};
 use crate::spec::{Dash, Format, Guide, Kind, Layer, Locale, Mark, Position, Sort, Spec, Transform};
 use crate::theme::{self, Theme};
@@ -38,7 +39,7 @@ pub(crate) struct Data {
     /// What the numbers of categories stand for in channels that have no domain.
     pub labels: Vec<String>,
     /// The raw value of each category of a channel, by its place.
-    raw_categories: Vec<(Channel, Vec<Option<String>>)>,
+    raw_categories: Vec<(Channel, Vec<Option<raw::Raw>>)>,
     pub x: Domain,
     pub y: Domain,
     pub y2: Domain,
@@ -49,6 +50,8 @@ pub(crate) struct Data {
     pub series: Vec<Series>,
     /// The place of "Other" on x.
     pub other_x: Option<f64>,
+    /// Negative parts are left out, so the others do not add up to the total.
+    pub lacks_parts: bool,
     /// x goes down, and y to the right.
     pub flipped: bool,
     pub read: u64,
@@ -157,7 +160,8 @@ impl Data {
     }
 
     /// All sketches with one list of labels, and in an order that does not hang on how the rows came.
-    fn gathered(mut spec: Spec, sketches: Vec<Sketch>) -> Data {
+    fn gathered(mut spec: Spec, mut sketches: Vec<Sketch>) -> Data {
+        decode_long_integers(&mut spec, &mut sketches);
         let mut labels = Vec::from_iter(sketches.iter().flat_map(|sketch| &sketch.labels).cloned());
         let collate =
             |label: &str| spec.label_order.as_ref().map(|order| (order.build_key)(&categories::pad_numbers(label)));
@@ -218,6 +222,7 @@ impl Data {
             facets,
             series,
             other_x: None,
+            lacks_parts: false,
             flipped: false,
             read,
             pivots: Vec::new(),
@@ -254,6 +259,10 @@ impl Data {
             self.spec.layers.iter_mut().for_each(|layer| layer.right = false);
         }
         let negated = self.negate_parts();
+        self.lacks_parts = self.shows_parts() && self.values(Y).any(|value| value < 0.0);
+        if self.lacks_parts {
+            self.footnotes.push(self.locale.pick("Negative values are not shown", "负值未显示").to_string());
+        }
         self.drop_unplaceable();
         self.x = self.domain(&[X, XEnd], &self.spec.x.clone(), None)?;
         self.drop_null_x();

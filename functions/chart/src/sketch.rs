@@ -4,6 +4,8 @@
 //! doubled, and cells unite. So no first pass for the range is needed, sketches of parts of the rows can be merged, and what is left
 //! does not hang on the order of the rows. For lines a cell keeps its first, last, lowest and highest row: M4 (Jugel et al., VLDB 2014).
 
+pub(crate) mod long_integers;
+
 use std::fmt::{self, Display};
 use std::ops::{Index, IndexMut};
 
@@ -11,6 +13,7 @@ use hashbrown::HashMap;
 use sightline_types::chart_words::Channel;
 use sightline_types::function_error::FunctionError;
 
+use self::long_integers::{encode_label, find_label};
 use crate::spec::{Kind, Layer, Locale, Mark, Spec, Transform};
 use crate::time::{Calendar, DAY};
 use crate::{Result, extent, options};
@@ -239,6 +242,9 @@ pub struct Sketch {
     pub(crate) labels: Vec<String>,
     numbers: HashMap<String, usize>,
     label_bytes: usize,
+    /// The channels that keep [long integers](long_integers) exact, and a bit for each that has one.
+    naming: Vec<Channel>,
+    long_channels: u32,
     pub(crate) read: u64,
     /// Rows with NULL, NaN or an infinity where a value is needed.
     pub(crate) dropped: u64,
@@ -248,7 +254,7 @@ impl Sketch {
     /// An empty one for a layer of the chart.
     pub fn new(spec: &Spec, layer: usize) -> Sketch {
         use sightline_types::chart_words::Channel::{Color, Facet, High, Low, Open, X, XEnd, Y};
-        let layer = spec.layers[layer].clone();
+        let (naming, layer) = (long_integers::list_naming_channels(spec, layer), spec.layers[layer].clone());
         let (mark, thinning) = (layer.mark, Thinning::of_layer(spec, &layer));
         let is_measured = |channel: &Channel| layer.kind(*channel).is_some_and(|kind| kind != Kind::Category);
         let bins = |channel, transform, pixels: f64| {
@@ -295,6 +301,8 @@ impl Sketch {
             labels: Vec::new(),
             numbers: HashMap::default(),
             label_bytes: 0,
+            naming,
+            long_channels: 0,
             read: 0,
             dropped: 0,
         }
@@ -356,7 +364,8 @@ impl Sketch {
     /// What it holds, for [`merge`](Sketch::merge) of another sketch of the same layer. It is never stored.
     pub fn to_bytes(&self) -> Vec<u8> {
         let [x, y] = self.bins.map(|bins| f64::from(bins.level));
-        let head = [self.read as f64, self.dropped as f64, x, y, self.blended.into(), self.rows.len() as f64];
+        let (count, long) = (self.rows.len() as f64, self.long_channels.into());
+        let head = [self.read as f64, self.dropped as f64, x, y, self.blended.into(), count, long];
         let mut bytes = Vec::from_iter(head.into_iter().flat_map(f64::to_le_bytes));
         for row in &self.rows {
             self.layer.fields.iter().for_each(|(channel, _)| bytes.extend(row[*channel].to_le_bytes()));
@@ -376,7 +385,7 @@ impl Sketch {
             bytes = rest;
             f64::from_le_bytes(*number)
         };
-        let [read, dropped, x, y, blended, count] = std::array::from_fn(|_| next());
+        let [read, dropped, x, y, blended, count, long] = std::array::from_fn(|_| next());
         let mut rows = vec![Row::NULL; count as usize];
         for row in &mut rows {
             self.layer.fields.iter().for_each(|(channel, _)| row[*channel] = next());
@@ -386,6 +395,12 @@ impl Sketch {
         let numbers =
             String::from_utf8_lossy(bytes).lines().map(|label| self.number(label)).collect::<Result<Vec<_>>>()?;
         renumber(&self.layer, &mut rows, &numbers);
+        self.long_channels |= long as u32;
+        for channel in self.naming.iter().copied().filter(|channel| self.has_long_integers(*channel)) {
+            for row in &mut rows {
+                row[channel] = find_label(row[channel]).map_or(row[channel], |number| encode_label(numbers[number]));
+            }
+        }
         self.dropped += dropped as u64;
         self.bins.iter_mut().zip([x, y]).for_each(|(bins, level)| bins.level = bins.level.max(level as i32));
         self.blended |= blended > 0.0;
@@ -424,10 +439,14 @@ impl Sketch {
         self.rows.truncate(self.window.1);
         let labels = std::mem::take(&mut self.labels);
         (self.numbers, self.label_bytes) = Default::default();
-        for (channel, _) in self.layer.fields.clone().into_iter().filter(|(_, field)| field.kind == Kind::Category) {
+        for (channel, field) in self.layer.fields.clone() {
             for at in 0..self.rows.len() {
                 let old = self.rows[at][channel];
-                self.rows[at][channel] = if old.is_nan() { old } else { self.number(&labels[old as usize])? };
+                self.rows[at][channel] = match find_label(old).filter(|_| self.has_long_integers(channel)) {
+                    Some(number) => encode_label(self.number(&labels[number])?),
+                    None if field.kind == Kind::Category && !old.is_nan() => self.number(&labels[old as usize])?,
+                    None => old,
+                };
             }
         }
         Ok(())

@@ -5,8 +5,9 @@ use std::collections::HashMap;
 use sightline_types::chart_words::Channel;
 
 use super::Data;
+use super::raw::Raw;
 use crate::number::Unit;
-use crate::spec::{Kind, Mark};
+use crate::spec::{Format, Kind, Mark};
 use crate::{Thinning, distinct};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -37,7 +38,7 @@ pub(super) struct Rule {
 
 struct Category {
     label: String,
-    raw: Option<String>,
+    raw: Option<Raw>,
     value: f64,
     total: f64,
 }
@@ -62,7 +63,7 @@ impl Data {
             self.rows[n].retain(|row| rule.rest == Rest::Other || row[channel] < kept as f64);
         }
         self.raw_categories.push((channels[0], order.iter().map(|n| found[*n].raw.clone()).collect()));
-        let mut labels = Vec::from_iter(order.into_iter().map(|n| found[n].label.clone()));
+        let mut labels = Vec::from_iter(order.into_iter().map(|n| self.name_category(found[n].label.clone())));
         if kept < count {
             self.report_rest(channels[0], kept, count, rule.rest);
         }
@@ -71,6 +72,12 @@ impl Data {
             self.other_x = self.other_x.or((channels[0] == Channel::X).then_some(kept as f64));
         }
         labels
+    }
+
+    /// An empty text gets a name, except in formats that programs read.
+    pub(super) fn name_category(&self, label: String) -> String {
+        let is_named = label.is_empty() && !matches!(self.spec.format, Format::Json | Format::Csv);
+        if is_named { self.locale.pick("(empty)", "（空文本）").to_string() } else { label }
     }
 
     /// Says what became of the categories that are not shown by themselves.
@@ -105,12 +112,17 @@ impl Data {
     fn numbered(&mut self, mapped: &[(usize, Channel)], first: &[Option<String>]) -> (Vec<Category>, usize) {
         let (mut found, mut numbers) = (Vec::new(), HashMap::new());
         let mut number = |found: &mut Vec<Category>, label: &String, value: f64| {
-            *numbers.entry(label.clone()).or_insert_with(|| {
+            *numbers.entry((label.clone(), value.is_nan())).or_insert_with(|| {
                 found.push(Category { label: label.clone(), raw: None, value, total: 0.0 });
                 found.len() - 1
             })
         };
-        let said = first.iter().flatten().map(|label| number(&mut found, label, 0.0) + 1).max().unwrap_or(0);
+        let null = self.locale.pick("(null)", "（空）");
+        let said = first
+            .iter()
+            .flatten()
+            .map(|label| number(&mut found, label, if label == null { f64::NAN } else { 0.0 }) + 1);
+        let said = said.max().unwrap_or(0);
         for &(n, channel) in mapped {
             let (mark, kind) = (self.spec.layers[n].mark, self.spec.layers[n].kind(channel));
             let values = distinct(self.rows[n].iter().map(|row| row[channel]));
@@ -118,8 +130,7 @@ impl Data {
                 .into_iter()
                 .find(|(of, unit)| *of == channel && *unit != Unit::Auto);
             let usual = if kind == Some(Kind::Duration) { Unit::Seconds } else { Unit::Plain };
-            let (read, null) =
-                (self.reader(n, channel, said.map_or(usual, |(_, unit)| unit)), self.locale.pick("(null)", "（空）"));
+            let read = self.reader(n, channel, said.map_or(usual, |(_, unit)| unit));
             let labels = Vec::from_iter(
                 values.iter().map(move |value| if value.is_nan() { null.to_string() } else { read(*value) }),
             );

@@ -56,7 +56,11 @@ impl Data {
         let labels = Vec::from_iter(values.iter().copied().map(self.reader(pivot, Y, Unit::Plain)));
         self.spec.measures.push(Measure::Additive);
         for (value, label) in values.into_iter().zip(labels) {
-            let label = if value.is_nan() { self.locale.pick("(null)", "（空）").to_string() } else { label };
+            let label = if value.is_nan() {
+                self.locale.pick("(null)", "（空）").to_string()
+            } else {
+                self.name_category(label)
+            };
             for measure in &measures {
                 let cells = self.collect_cells(*measure, pivot, value, &places, columns[0].1.len())?;
                 let own = self.find_field(*measure);

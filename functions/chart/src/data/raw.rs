@@ -5,12 +5,17 @@ use sightline_types::chart_words::Channel::{self, Color, Facet, X, Y};
 use super::Data;
 use crate::options::TEXT_CHARS_MAX;
 use crate::sketch::Row;
+use crate::sketch::long_integers::EXACT_MAX;
 use crate::spec::{Format, Kind, Mark, Spec};
 use crate::time::{DAY, Step};
 
-/// From here on, a float no longer distinguishes adjacent integers.
-const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 const CLICK_CHANNELS: [Channel; 4] = [X, Y, Color, Facet];
+
+#[derive(Clone, Debug)]
+pub(crate) enum Raw {
+    Null,
+    Text(String),
+}
 
 impl Spec {
     /// The channels that a mark of this layer has one value for.
@@ -50,12 +55,13 @@ impl Spec {
 }
 
 impl Data {
-    /// None for NULL, for a value that was cut or rounded on its way here, and if the chart is not for a page.
-    pub(crate) fn write_raw(&self, kind: Kind, value: f64) -> Option<String> {
-        match kind {
-            _ if self.spec.format != Format::Html || !value.is_finite() => None,
+    /// None for a value that was cut or rounded on its way here, and if the chart is not for a page.
+    pub(crate) fn write_raw(&self, kind: Kind, value: f64) -> Option<Raw> {
+        let text = match kind {
+            _ if self.spec.format != Format::Html || value.is_infinite() => None,
+            _ if value.is_nan() => return Some(Raw::Null),
             Kind::Category => {
-                let is_whole = |label: &&String| (1..TEXT_CHARS_MAX).contains(&label.chars().count());
+                let is_whole = |label: &&String| label.chars().count() < TEXT_CHARS_MAX;
                 self.labels.get(value as usize).filter(is_whole).cloned()
             }
             Kind::Local | Kind::Instant => {
@@ -64,10 +70,11 @@ impl Data {
             }
             Kind::Duration => Some(format!("{value} seconds")),
             Kind::Number => (value.abs() < EXACT_MAX).then(|| value.to_string()),
-        }
+        };
+        text.map(Raw::Text)
     }
 
-    /// The values of a row's mark by channel. "Other" has none.
+    /// The values of a row's mark by channel, and under `null` the channels whose category is NULL. "Other" has neither.
     pub(crate) fn list_raw_values(&self, layer: usize, row: &Row) -> Vec<(&'static str, String)> {
         let own = &self.spec.layers[layer];
         let write = |channel: Channel| {
@@ -82,6 +89,15 @@ impl Data {
                 }
             }
         };
-        self.spec.list_click_channels(layer).filter_map(|of| Some((self.spec.shown(of), write(of)?))).collect()
+        let (mut values, mut nulls) = (Vec::new(), Vec::new());
+        for channel in self.spec.list_click_channels(layer) {
+            match write(channel) {
+                Some(Raw::Text(text)) => values.push((self.spec.shown(channel), text)),
+                Some(Raw::Null) => nulls.push(self.spec.shown(channel)),
+                None => {}
+            }
+        }
+        values.extend((!nulls.is_empty()).then(|| ("null", nulls.join(" "))));
+        values
     }
 }

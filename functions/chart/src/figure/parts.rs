@@ -70,7 +70,7 @@ pub(super) fn pie(scene: &mut Scene, data: &Data, rows: &[Row], cell: Rect) {
         }
     }
     let size = (hole * 1.5 / font::width(&data.y.short(total), 1.0)).min(hole / 2.5);
-    if whole && size >= theme.em {
+    if whole && !data.lacks_parts && size >= theme.em {
         scene.text(
             (middle.0, middle.1 - 0.6 * theme.em),
             &data.y.short(total),

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use sightline_types::chart_words::Channel::Y;
 
 use crate::data::Data;
+use crate::data::raw::Raw;
 use crate::number::Unit;
 use crate::scene::{Anchor, Paint, Pen, Rect, Scene};
 use crate::spec::{Field, Kind, Measure};
@@ -149,7 +150,11 @@ fn list_raw_rows(data: &Data, facet: usize, count: usize) -> Vec<Value> {
     let mut objects = vec![serde_json::Map::new(); count];
     for (n, field) in data.spec.layers.iter().enumerate().filter_map(|(n, layer)| Some((n, layer.field(Y)?))) {
         for (object, row) in objects.iter_mut().zip(data.of_facet(n, facet)) {
-            object.extend(data.write_raw(field.kind, row[Y]).map(|value| (field.name.clone(), value.into())));
+            let value = data.write_raw(field.kind, row[Y]).map(|raw| match raw {
+                Raw::Null => Value::Null,
+                Raw::Text(text) => text.into(),
+            });
+            object.extend(value.map(|value| (field.name.clone(), value)));
         }
     }
     objects.into_iter().map(Value::Object).collect()

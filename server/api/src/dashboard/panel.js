@@ -36,8 +36,8 @@ const MARKS = "[data-tip], [data-row]";
  */
 function readMark(mark) {
   if (!(mark instanceof SVGElement) || !mark.matches(MARKS)) return undefined;
-  const { row, x, y, color, facet } = mark.dataset;
-  return row ? JSON.parse(row) : { x, y, color, facet };
+  const { row, x, y, color, facet, null: nulls } = mark.dataset;
+  return row ? JSON.parse(row) : { x, y, color, facet, null: nulls };
 }
 
 /**
@@ -71,6 +71,8 @@ export class Panel extends View {
   pressedAt = undefined;
   /** After a drill, the marks are those of the previous chart until the new picture arrives. */
   hasPreviousChart = false;
+  /** Whether the marks of NULL and of the empty text can be clicked. */
+  takesBlanks = false;
 
   /**
    * @param {PanelOwner} owner
@@ -241,14 +243,19 @@ export class Panel extends View {
   }
 
   /**
-   * The arguments of a click on these values; none if one is missing, as for "Other".
+   * The arguments of a click on these values; none if one is missing, as for "Other". In an address, NULL and the empty text
+   * mean "all", so they count only if the owner takes them, and then gets null for NULL.
    * @param {Values | undefined} values
    * @returns {string[] | undefined}
    */
   resolve(values) {
-    const read = (/** @type {string} */ source) => values?.[source] ?? values?.[this.chart.columns?.[source] ?? source];
+    const nulls = (!this.chart.table && values?.null?.split(" ")) || [];
+    const read = (/** @type {string} */ source) => {
+      const name = values?.[source] === undefined ? (this.chart.columns?.[source] ?? source) : source;
+      return nulls.includes(name) ? null : values?.[name];
+    };
     const found = this.state.click?.arguments.map(([, source]) => read(source));
-    return found?.every((value) => typeof value === "string") ? found : undefined;
+    return found?.every((value) => (this.takesBlanks ? value !== undefined : !!value)) ? /** @type {string[]} */ (found) : undefined;
   }
 
   /** @param {Values | undefined} values */

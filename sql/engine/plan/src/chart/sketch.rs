@@ -15,6 +15,7 @@ use datafusion::logical_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Sign
 use sightline_chart::spec::{Kind, Spec};
 use sightline_chart::{Sketch, Thinning};
 use sightline_functions::numeric::cast_array;
+use sightline_types::chart_words::Channel;
 
 pub(super) const DAY_US: f64 = 86_400e6;
 
@@ -60,7 +61,7 @@ impl AggregateUDFImpl for Function {
     }
 
     fn accumulator(&self, _: AccumulatorArgs<'_>) -> Result<Box<dyn Accumulator>> {
-        let kinds = self.spec.layers[self.layer].fields.iter().map(|(_, field)| field.kind).collect();
+        let kinds = self.spec.layers[self.layer].fields.iter().map(|(channel, field)| (*channel, field.kind)).collect();
         Ok(Box::new(Sketching { sketch: Sketch::new(&self.spec, self.layer), kinds }))
     }
 }
@@ -68,13 +69,15 @@ impl AggregateUDFImpl for Function {
 #[derive(Debug)]
 struct Sketching {
     sketch: Sketch,
-    kinds: Vec<Kind>,
+    kinds: Vec<(Channel, Kind)>,
 }
 
 impl Accumulator for Sketching {
     fn update_batch(&mut self, arrays: &[ArrayRef]) -> Result<()> {
-        let column = |(array, kind): (&ArrayRef, &Kind)| {
-            if *kind == Kind::Category { categories(&mut self.sketch, array) } else { numbers(array) }
+        let column = |(array, (channel, kind)): (&ArrayRef, &(Channel, Kind))| match array.data_type() {
+            _ if *kind == Kind::Category => categories(&mut self.sketch, array),
+            DataType::Int64 => Ok(each::<Int64Type>(array, |n| self.sketch.encode_integer(*channel, n))),
+            _ => numbers(array),
         };
         let columns = arrays.iter().zip(&self.kinds).map(column).collect::<Result<_>>()?;
         Ok(self.sketch.push(columns)?)
@@ -107,7 +110,6 @@ fn numbers(array: &ArrayRef) -> Result<Vec<f64>> {
     const MICROS: TimeUnit = TimeUnit::Microsecond;
     Ok(match array.data_type() {
         DataType::Int32 => each::<Int32Type>(array, f64::from),
-        DataType::Int64 => each::<Int64Type>(array, |n| n as f64),
         DataType::Date32 => each::<Date32Type>(array, |days| f64::from(days) * DAY_US),
         DataType::Timestamp(_, zone) => {
             each::<TimestampMicrosecondType>(&cast(array, &DataType::Timestamp(MICROS, zone.clone()))?, |us| us as f64)
@@ -122,9 +124,9 @@ fn numbers(array: &ArrayRef) -> Result<Vec<f64>> {
     })
 }
 
-fn each<T: ArrowPrimitiveType>(array: &ArrayRef, number: impl Fn(T::Native) -> f64) -> Vec<f64> {
+fn each<T: ArrowPrimitiveType>(array: &ArrayRef, mut number: impl FnMut(T::Native) -> f64) -> Vec<f64> {
     match array.as_primitive::<T>() {
         array if array.null_count() == 0 => array.values().iter().map(|value| number(*value)).collect(),
-        array => array.iter().map(|value| value.map_or(f64::NAN, &number)).collect(),
+        array => array.iter().map(|value| value.map_or(f64::NAN, &mut number)).collect(),
     }
 }
