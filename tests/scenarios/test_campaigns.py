@@ -320,7 +320,8 @@ class Sending(CampaignTest):
             CREATE CHANNEL mail TYPE email WITH (host = '127.0.0.1', port = {smtp.port}, tls = 'none',
                                                  sender = 'shop@x.example');
             CREATE TEMPLATE letter FOR CAMPAIGN FORMAT markdown SUBJECT 'For {{{{ entity.name }}}}'
-              BODY E'**Sale** for {{{{ entity.name }}}}\\n\\n[Stop]({{{{ unsubscribe_url }}}})'""")
+              BODY E'**Sale** for {{{{ entity.name }}}}\\n\\n[Stop]({{{{ unsubscribe_url }}}})
+                     ![](https://x.example/p.png?for={{{{ entity.name | urlencode }}}})'""")
         self.start("STEP m SEND TEMPLATE letter VIA mail")
         self.finish(1)
         mail = email.message_from_bytes(smtp.mails[0][1], policy=email.policy.default)
@@ -330,6 +331,7 @@ class Sending(CampaignTest):
         self.assertEqual(text.strip().splitlines(), [f"Sale for {name}", "", f"Stop ({link})"])
         self.assertIn("<strong>Sale</strong> for *[Ann](https://evil.example)* &lt;b&gt;</p>", html)
         self.assertIn(f'<a href="{link}"', html)
+        self.assertRegex(html, r'<img src="https://x.example/p.png\?for=[^ "]*Ann[^ "]*%20[^ "]*" ')
 
     def test_mail_has_a_link_that_unsubscribes(self):
         self.create_shop(4)

@@ -9,6 +9,7 @@ pub mod attachment;
 pub mod channel;
 pub mod hyperlinks;
 pub mod links;
+mod markdown;
 mod markup;
 pub mod outbox;
 pub mod secret;

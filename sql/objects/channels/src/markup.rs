@@ -49,6 +49,7 @@ impl Markup {
                 }
                 // A mention, unlike the sign in an email address, starts a word.
                 '@' => !previous.is_some_and(|c| c.is_ascii_alphanumeric()),
+                '|' => self == Markup::Mail,
                 '*' | '`' | '~' => self != Markup::Tags,
                 '_' => {
                     self != Markup::Tags
@@ -108,7 +109,7 @@ mod tests {
         assert_eq!(Markup::Tags.escape("<@all> *a* [b](c)"), "＜＠all> *a* [b］(c)");
         assert_eq!(Markup::Markdown.escape("# *a* _b_"), "＃ ＊a＊ ＿b＿");
         assert_eq!(Markup::Teams.escape("[b](c) <at>"), "\\[b\\](c) ＜at>");
-        assert_eq!(Markup::Mail.escape("[b](c) <d> @e"), "\\[b\\](c) \\<d> @e");
+        assert_eq!(Markup::Mail.escape("[b](c) <d> @e|"), "\\[b\\](c) \\<d> @e\\|");
         assert_eq!(Markup::Mail.escape("https://a.test/-_b_-"), "https://a.test/-%5Fb%5F-");
         assert_eq!(Markup::Slack { entities: true }.escape("<!channel> &"), "&lt;!channel&gt; &amp;");
     }

@@ -14,8 +14,6 @@ use chrono::{DateTime, SecondsFormat};
 use minijinja::value::Serde;
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, escape_formatter};
 use serde_json::{Value as Json, json};
-use sightline_chart::markdown::parse_markdown;
-use sightline_chart::write::prose;
 use sightline_context::object::Object;
 use sightline_storage::catalog::TenantCatalog;
 use sightline_syntax::parser::object::Clauses;
@@ -26,6 +24,7 @@ use sightline_types::object_kind::ObjectKind;
 use sightline_types::zone::Tz;
 
 pub use self::names::{find_unknown_operation, list_variables};
+use crate::markdown::convert_markdown;
 use crate::markup::{Markup, map_row_strings};
 use crate::outbox::Notification;
 
@@ -59,12 +58,8 @@ pub struct Message {
 impl Message {
     /// The plain text and the HTML of a message in Markdown.
     pub fn convert_markdown(&self) -> Option<(String, String)> {
-        let paragraphs = (self.format == "markdown").then(|| parse_markdown(&self.text, &str::to_string))?;
-        let html = format!(
-            "<!DOCTYPE html>\n<html><body style=\"font-family: sans-serif\">{}</body></html>",
-            prose::write_html(&paragraphs)
-        );
-        Some((prose::write_text(&paragraphs), html))
+        let (text, body) = (self.format == "markdown").then(|| convert_markdown(&self.text))?;
+        Some((text, format!("<!DOCTYPE html>\n<html><body style=\"font-family: sans-serif\">{body}</body></html>")))
     }
 }
 
