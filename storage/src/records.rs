@@ -117,6 +117,18 @@ impl Records {
             .take_while(move |(key, _)| (key.kind, key.object) == (kind, object))
     }
 
+    /// Those of one kind and object whose names begin with the name in `prefix`.
+    pub fn list_prefixed(&self, prefix: RecordKey) -> impl Iterator<Item = (&RecordKey, &Record)> {
+        self.0.range(prefix.clone()..).take_while(move |(key, _)| {
+            (key.kind, key.object) == (prefix.kind, prefix.object) && key.name.starts_with(&prefix.name)
+        })
+    }
+
+    /// The first of the same kind and object whose name is not less than that in `from`.
+    pub fn find_next(&self, from: &RecordKey) -> Option<(&RecordKey, &Record)> {
+        self.0.range(from.clone()..).next().filter(|(key, _)| (key.kind, key.object) == (from.kind, from.object))
+    }
+
     /// The objects that have records of a kind.
     pub fn objects(&self, kind: RecordKind) -> impl Iterator<Item = ObjectId> {
         let from = move |oid| {

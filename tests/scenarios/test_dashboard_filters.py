@@ -73,6 +73,7 @@ class ColumnFilters(ShopTest):
             ({"p_when": "yesterday"}, "day = current_date - 1"),
             ({"p_when": "Last 7 days", "p_state": "Ohio"}, "day > current_date - 7 AND shop = 2"),
             ({"p_when": "this quarter"}, "date_trunc('quarter', at) = date_trunc('quarter', now())"),
+            ({"p_when": "last month"}, "date_trunc('month', at) = date_trunc('month', now()) - interval '1 month'"),
             ({"p_when": "last 2 months"}, "at >= date_trunc('month', now()) - interval '1 month'"),
         ]:
             totals = [read_total(self.get(panel=n, **arguments)) for n in range(3)]

@@ -1,13 +1,16 @@
 """OpenID Connect: against the provider of the package oidc-provider-mock, and against one that issues faulty tokens."""
 
 import base64
+import email.policy
 import hashlib
 import hmac
 import json
 import logging
 import os
+import re
 import shutil
 import ssl
+import subprocess
 import tempfile
 import time
 import unittest
@@ -26,7 +29,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 from harness import SOAK, Server, ServerTest, wait_for
-from mocks import HttpMock
+from mocks import HttpMock, SmtpMock
+from reports import read_pages
 
 with warnings.catch_warnings(record=True):
     from oidc_provider_mock import run_server_in_thread
@@ -220,6 +224,70 @@ class Providers(ServerTest):
         self.db.run("DROP IDENTITY PROVIDER corp")
         self.assertEqual(self.browser.get(quote(chart)).outcome, INVALID)
         self.assertNotIn(provider.client["client_secret"], self.server.log.read_text())
+
+    def test_users_who_share_a_role_subscribe_with_their_own_claims(self):
+        provider, receiver = self.create_fake(), self.enterContext(closing(SmtpMock()))
+        self.db.run(f"""
+            CREATE TABLE sales (region text, amount int);
+            INSERT INTO sales VALUES ('east', 111), ('west', 222), ('north', 333);
+            ALTER TABLE sales ENABLE ROW LEVEL SECURITY;
+            CREATE POLICY own ON sales USING (region = coalesce(sys.claim('region'), region));
+            CREATE CHART amounts AS SELECT * FROM sales VISUALISE DRAW table;
+            CREATE DASHBOARD ops AS ROW (amounts);
+            CREATE REPORT sheet AS TABLE 'Sales' (TABLE sales);
+            CREATE CHANNEL mail TYPE email WITH (host = '127.0.0.1', port = {receiver.port}, tls = 'none',
+                sender = 'db@a.test', delivery_domains = 'a.test');
+            GRANT USAGE ON CHANNEL mail TO analyst; ALTER ROLE analyst LOGIN;
+            GRANT SELECT ON DASHBOARD ops TO analyst; GRANT SELECT ON REPORT sheet TO analyst""")
+
+        def connect(**claims):
+            return self.enterContext(closing(connect_by_token(self.server, self.tenant, provider.issue(**claims))))
+
+        def receive(db, name):
+            receiver.mails.clear()
+            db.run(f"EXECUTE DELIVERY {name}")
+            wait_for(lambda: receiver.mails, seconds=60)
+            mail = email.message_from_bytes(receiver.mails[0][1], policy=email.policy.default)
+            (file,) = mail.iter_attachments()
+            return re.findall("east|west|north", read_pages(file.get_content())[0])
+
+        lin, wu = connect(sub="lin", region="east"), connect(sub="wu", region="west")
+        plain = self.enterContext(closing(self.server.connect(self.tenant, "analyst")))
+        lin.run("CREATE DELIVERY hers OF DASHBOARD ops VIA mail TO 'lin@a.test' MANUAL")
+        wu.run("CREATE DELIVERY his OF REPORT sheet VIA mail TO 'wu@a.test' MANUAL")
+        plain.run("CREATE DELIVERY shared OF DASHBOARD ops VIA mail TO 'team@a.test' MANUAL")
+        self.assertEqual((receive(lin, "hers"), receive(wu, "his")), (["east"], ["west"]))
+        self.assertEqual(plain.run("SELECT count(*) FROM sys.report_runs"), "0")
+        lin.run("""CALL sys.set_preference('a', '"east"')""")
+        for db, own, preferences in (lin, "hers", '"east"'), (wu, "his", ""), (plain, "shared", ""):
+            self.assertEqual(db.run("SELECT value FROM sys.preferences"), preferences)
+            self.assertEqual(db.run("SELECT name FROM sys.objects WHERE kind = 'delivery'"), own)
+            self.assertRegex(db.run("SELECT definition FROM sys.object_definitions WHERE definition ~ '@a'"), own)
+            self.assertIn(db.run("SELECT DISTINCT name FROM sys.notifications"), [own, ""])
+            for other in {"hers", "his", "shared"} - {own}:
+                for statement in [
+                    "DROP DELIVERY {}",
+                    "EXECUTE DELIVERY {}",
+                    "ALTER DELIVERY {} SET (subject = 'x')",
+                    "CREATE OR REPLACE DELIVERY {} OF DASHBOARD ops VIA mail TO 'other@a.test' MANUAL",
+                ]:
+                    self.assertRegex(db.error(statement.format(other)), "^42501")
+
+        read_error = "SELECT last_error FROM sys.deliveries WHERE name = 'hers'"
+        self.log_in(provider, sub="lin", groups=["all"], region="east")
+        self.assertEqual(self.db.run(read_error), "the user no longer has the role that owns the delivery")
+        self.assertEqual(self.db.run(f"SELECT wait_run({self.db.run('EXECUTE DELIVERY hers')})"), "failed")
+        self.db.run("ALTER IDENTITY PROVIDER corp SET (scopes = 'openid')")
+        self.log_in(provider, sub="lin", region="north")
+        self.assertEqual(receive(self.db, "hers"), ["north"])
+        self.assertRegex(self.db.run(read_error.replace("hers", "his")), "the identity provider has changed")
+        lin = connect(sub="lin", region="north")
+        self.assertEqual(lin.run("SELECT name FROM sys.preferences"), "a")
+        lin.run("DROP DELIVERY hers")
+
+        command = ["/usr/lib/postgresql/15/bin/pg_dump", "-h127.0.0.1", f"-p{self.server.port}", "-Usightline"]
+        dump = subprocess.run([*command, self.tenant], capture_output=True, text=True, check=True).stdout
+        self.assertEqual(("team@a.test" in dump, "wu@a.test" in dump), (True, False))
 
     def test_faulty_tokens_are_refused_alike(self):
         provider = self.create_fake()

@@ -49,5 +49,5 @@ pub const MOVES_LEVEL: u32 = 16;
 /// The level of metrics.
 pub const METRICS_LEVEL: u32 = 17;
 
-/// The level of deliveries, and the column filters and text tiles of dashboards.
+/// The level of deliveries, folders and preferences, and the column filters, text tiles and tabs of dashboards.
 pub const DELIVERIES_LEVEL: u32 = 18;

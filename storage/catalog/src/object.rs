@@ -20,6 +20,8 @@ pub struct ObjectDef {
     /// Tells templates of one name apart; empty for all else.
     pub locale: String,
     pub owner: RoleId,
+    /// Set if it belongs to one of the users who share the owning role, and runs with that user's claims.
+    pub user: Option<String>,
     pub trigger: Trigger,
     /// The clauses of its CREATE that have no field here, as text that parses again.
     pub clauses: String,

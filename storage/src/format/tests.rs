@@ -393,6 +393,7 @@ fn schedules_and_their_runs_are_read() {
         trigger,
         kind: Default::default(),
         locale: String::new(),
+        user: None,
         clauses: "SELECT 1; SELECT 2".to_string(),
         named: Vec::new(),
         reads: Vec::new(),

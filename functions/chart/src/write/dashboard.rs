@@ -14,6 +14,7 @@ pub const GAP: f64 = 12.0;
 /// An A4 sheet on its side.
 pub const WIDTH: f64 = 1122.0;
 const TITLE_HEIGHT: f64 = 40.0;
+const TAB_HEIGHT: f64 = 30.0;
 const SUBTITLE_SIZE: f64 = 12.0;
 const SUBTITLE_LINE: f64 = 15.0;
 const LOGO_WIDTH: f64 = 140.0;
@@ -30,6 +31,10 @@ pub struct Panel {
     pub drawn: std::result::Result<String, String>,
     /// The Markdown of a text tile, for which nothing is drawn beforehand.
     pub markdown: Option<String>,
+    /// Among all charts of the dashboard, from 0.
+    pub number: usize,
+    /// The name of the tab that begins with it.
+    pub tab: Option<String>,
 }
 
 /// The markup of a text tile.
@@ -123,11 +128,14 @@ pub fn dashboard(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64) -> Result<Vec
             .check_size()
             .and_then(|()| pixels::png(&sheet(spec, rows, height, ""), spec.scale)),
         Format::Text | Format::Sixel | Format::Json | Format::Csv => {
-            let write = |Panel { drawn: Ok(text) | Err(text), markdown, .. }: &Panel| match markdown {
-                Some(markdown) => prose::write_text(&parse_markdown(markdown, &str::to_string)),
-                None => text.trim_end().to_string(),
+            let write = |Panel { drawn: Ok(text) | Err(text), markdown, tab, .. }: &Panel| {
+                let content = match markdown {
+                    Some(markdown) => prose::write_text(&parse_markdown(markdown, &str::to_string)),
+                    None => text.trim_end().to_string(),
+                };
+                tab.as_ref().map(|tab| format!("== {} ==", options::text(tab))).into_iter().chain([content])
             };
-            let texts = rows.iter().flatten().map(write);
+            let texts = rows.iter().flatten().flat_map(write);
             let heading = format!("{}\n{}", spec.title, spec.subtitle);
             Ok((Vec::from_iter([heading.trim_end().to_string()].into_iter().chain(texts)).join("\n\n") + "\n").into())
         }
@@ -135,7 +143,12 @@ pub fn dashboard(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64) -> Result<Vec
 }
 
 fn height(row: &[Panel]) -> f64 {
-    largest(row.iter().map(|panel| panel.height)) + GAP
+    largest(row.iter().map(|panel| panel.height)) + GAP + find_tab(row).map_or(0.0, |_| TAB_HEIGHT)
+}
+
+/// The name of the tab that begins with this row.
+fn find_tab(row: &[Panel]) -> Option<&str> {
+    row.first()?.tab.as_deref()
 }
 
 /// An element that carries a dashboard's description, which is JSON for the page's script.
@@ -145,7 +158,7 @@ pub fn write_description(description: &str) -> String {
 
 /// The dashboard as HTML. The panels are in [`Format::Html`].
 pub fn write_page(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64, description: &str, assets: &PageAssets) -> String {
-    let (theme, mut n) = (Theme::of(spec), 0);
+    let theme = Theme::of(spec);
     let mut body = format!("{}<main><h1>{}</h1>", write_description(description), Escaped(&spec.title));
     for row in rows {
         body += r#"<div class="row">"#;
@@ -163,22 +176,22 @@ pub fn write_page(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64, description:
                 Err(why) => &format!("<figure>{}</figure>", failure(&theme, panel, why)),
             };
             body += &format!(
-                r#"<section style="flex:{}" data-panel="{n}" data-refresh="{refresh_s}">{figure}</section>"#,
-                panel.width
+                r#"<section style="flex:{}" data-panel="{}" data-refresh="{refresh_s}">{figure}</section>"#,
+                panel.width, panel.number
             );
-            n += 1;
         }
         body += "</div>\n";
     }
     html::page(&spec.title, &theme, find_locale(spec), &(body + "</main>"), assets)
 }
 
-/// As many rows to a page as fit; a row that is higher than a page has a longer one.
+/// As many rows to a page as fit; a row that is higher than a page has a longer one. Each tab starts a page.
 fn sheets(spec: &Spec, mut rows: &[Vec<Panel>]) -> Vec<String> {
     let usual = (spec.width / std::f64::consts::SQRT_2).round();
     let (needs, mut pages) = (|rows: &[Vec<Panel>]| measure_sheet(spec, rows), Vec::new());
     while !rows.is_empty() {
-        let (page, rest) = rows.split_at((1..=rows.len()).rfind(|count| needs(&rows[..*count]) <= usual).unwrap_or(1));
+        let in_tab = 1 + rows[1..].iter().take_while(|row| find_tab(row).is_none()).count();
+        let (page, rest) = rows.split_at((1..=in_tab).rfind(|count| needs(&rows[..*count]) <= usual).unwrap_or(1));
         pages.push(page);
         rows = rest;
     }
@@ -209,7 +222,17 @@ fn sheet(spec: &Spec, rows: &[Vec<Panel>], high: f64, number: &str) -> String {
         scene.text((left, TITLE_HEIGHT + 1.0 + n * SUBTITLE_LINE), line, pen);
     }
     for row in rows {
-        let mut left = GAP;
+        let (mut left, bottom) = (GAP, top + height(row));
+        if let Some(tab) = find_tab(row) {
+            let pen = Pen::new(16.0, theme.text, Anchor::Start);
+            scene.text_within(
+                (left + 4.0, top + TAB_HEIGHT / 2.0 - 2.0),
+                &options::text(tab),
+                spec.width - 3.0 * GAP,
+                pen,
+            );
+            top += TAB_HEIGHT;
+        }
         for panel in row {
             scene.rect(Rect::sized((left, top), panel.width, panel.height).inset(-1.0), Paint::fill(theme.grid));
             let chart = match &panel.markdown {
@@ -221,7 +244,7 @@ fn sheet(spec: &Spec, rows: &[Vec<Panel>], high: f64, number: &str) -> String {
             charts += &chart.replacen("<svg ", &format!(r#"<svg x="{left}" y="{top}" overflow="visible" "#), 1);
             left += panel.width + GAP;
         }
-        top += height(row);
+        top = bottom;
     }
     svg::svg(&scene, &spec.title, &spec.title).replace("</svg>", &(charts + "</svg>"))
 }

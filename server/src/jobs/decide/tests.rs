@@ -21,6 +21,7 @@ fn schedule(id: u32, trigger: Trigger) -> ObjectDef {
         trigger,
         kind: Default::default(),
         locale: String::new(),
+        user: None,
         clauses: "SELECT 1".to_string(),
         named: Vec::new(),
         reads: Vec::new(),

@@ -1,4 +1,4 @@
-//! API keys, tokens, second factors, identity providers and network policies.
+//! API keys, tokens, second factors, identity providers, network policies, and each person's preferences.
 
 pub mod credentials;
 pub mod crypto;
@@ -9,6 +9,7 @@ pub mod metrics;
 pub mod network;
 pub mod oidc;
 pub mod password_link;
+mod preferences;
 mod realm;
 pub mod registration;
 pub mod revocation;
@@ -34,4 +35,5 @@ pub fn register(registry: &mut Registry) {
     metrics::register(registry);
     network::register(registry);
     oidc::register(registry);
+    preferences::register(registry);
 }

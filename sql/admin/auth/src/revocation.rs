@@ -13,7 +13,7 @@ use sightline_types::ids::{RoleId, TenantId};
 
 use crate::realm::Realm;
 use crate::sessions::{SessionRecord, find_live, hash_credentials, put_session};
-use crate::{factor, keys, oidc};
+use crate::{factor, keys, oidc, preferences};
 
 /// The most records that one command removes.
 const REMOVALS_MAX: usize = 1000;
@@ -69,7 +69,7 @@ pub fn read_account(realm: &Realm, role: RoleId, login: &Login) -> Result<Option
     }))
 }
 
-/// At a tenant's home: removes the records of sessions that have ended. After a lost race, the next call does.
+/// At a tenant's home: removes the records of sessions that have ended, and of dropped roles. After a lost race, the next call does.
 ///
 /// # Errors
 /// Those of the log.
@@ -85,6 +85,7 @@ pub async fn remove_ended(database: &Database, tenant: TenantId) -> Result<()> {
     }
     let dropped = list_logouts(&realm.snapshot.records).filter(|role| realm.find_role_by_id(*role).is_none());
     ops.extend(dropped.map(|role| Op::PutRecord(realm.snapshot.records.change(make_logout_key(role), None))));
+    ops.extend(preferences::remove_orphans(&realm));
     ops.truncate(REMOVALS_MAX);
     if !ops.is_empty() {
         realm.commit(database, ops).await?;

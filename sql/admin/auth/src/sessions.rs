@@ -10,6 +10,7 @@ use sightline_context::database::Database;
 use sightline_context::digest::identity;
 use sightline_context::login::{Claims, External, Login, Method, list_sessions, make_session_key, make_session_prefix};
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_context::user::record_login;
 use sightline_macros::boxed;
 use sightline_storage::catalog::RoleDef;
 use sightline_storage::command::Op;
@@ -200,6 +201,7 @@ impl SessionIssuer<'_> {
             let realm = Realm::load(self.database, verified.tenant())?;
             let mut ops = evict_oldest(&realm, &prefix)?;
             ops.push(put_session(&realm, &id, Some(&record)));
+            ops.extend(record_login(&realm.snapshot, role.id, login, realm.now_us));
             if realm.commit(self.database, ops).await? {
                 return Ok(tokens);
             }

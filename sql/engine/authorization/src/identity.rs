@@ -37,6 +37,8 @@ pub struct Identity {
     pub refreshes: bool,
     /// The scope of the session's API key.
     pub scope: Scope,
+    /// In a session with claims, which of the role's users it is; see [`ObjectDef::user`](sightline_storage::catalog::ObjectDef::user).
+    pub user: Option<String>,
 }
 
 impl Identity {

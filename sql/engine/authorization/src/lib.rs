@@ -132,6 +132,12 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
     };
     match action {
         Action::OwnSession | Action::Read(Relation::System(..)) => Ok(Allowed(())),
+        // The users who share a role must not see each other's addresses, or redirect each other's rows.
+        Action::ChangeObject(o) | Action::UseObject(o) | Action::SeeObject(o)
+            if !all && o.kind == ObjectKind::Delivery && o.user != identity.user =>
+        {
+            Err(not_owner(o.kind.noun(), &o.name))
+        }
         // What it says is done in the name of its owner: who owns the database may change the objects of others, but not speak for an
         // operator by them, who may do something in other databases, too.
         Action::ChangeObject(o) if identity.owner && !speaks_for(identity, o.owner) => Err(privilege(&format!(

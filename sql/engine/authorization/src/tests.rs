@@ -34,6 +34,7 @@ fn identity(roles: &[u32]) -> Identity {
         write_files: false,
         refreshes: false,
         scope: Scope::All,
+        user: None,
     }
 }
 

@@ -58,6 +58,7 @@ use crate::slow_queries::SlowQueries;
 use crate::statement_stats::{Measured, StatementStats};
 use crate::trace::{Origin, SessionTrace, Tracer};
 use crate::transaction_id::{CurrentTransaction, TransactionIds};
+use crate::user::narrow_identity;
 
 /// Connections kept for superusers, so that they can look into a full server.
 const RESERVED_CONNECTIONS: usize = 3;
@@ -364,7 +365,7 @@ impl Database {
         let role = find_role(&meta, snapshot.as_ref().map(|s| &*s.catalog), &startup.user)?;
         let missing = || Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{name}\" does not exist"));
         let ((tenant, snapshot), tenure) = tenant.zip(snapshot).zip(tenure).ok_or_else(missing)?;
-        let identity = Identity { scope: login.scope, ..identify(&meta, tenant, &snapshot.catalog, &role) };
+        let identity = narrow_identity(identify(&meta, tenant, &snapshot.catalog, &role), &snapshot.catalog, &login);
         may_connect(tenant, &role, &identity, &login)?;
         if !identity.superuser && snapshot.records.get(&RecordKey::of_restored_erasures()).is_some() {
             let message = format!("database \"{}\" is not currently accepting connections", tenant.name);
@@ -449,7 +450,7 @@ impl Database {
     ) -> Result<Admission> {
         let tenure = self.find_tenure(tenant)?;
         let (meta, snapshot) = (self.engine.meta(), self.engine.snapshot(tenant)?);
-        let identity = Identity { scope: login.scope, ..identity_of(&meta, &snapshot, role)? };
+        let identity = narrow_identity(identity_of(&meta, &snapshot, role)?, &snapshot.catalog, &login);
         let defaults = meta.tenant(tenant).map(|t| t.settings.clone()).unwrap_or_default();
         let registered = self.enter(&mut self.sessions.lock(), &identity, None, login, tenure);
         Ok(Admission { identity, registered, defaults, settings })
@@ -659,6 +660,7 @@ pub(crate) fn identify(meta: &MetaCatalog, tenant: &TenantDef, catalog: &TenantC
         write_files: role.superuser || roles.contains(&WRITE_SERVER_FILES),
         refreshes: false,
         scope: Scope::All,
+        user: None,
         roles,
     }
 }

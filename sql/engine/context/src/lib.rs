@@ -39,6 +39,7 @@ pub mod supervision;
 pub mod table_columns;
 pub mod transaction_id;
 pub mod transient_relation;
+pub mod user;
 pub mod user_types;
 
 // The released paths of modules in lower crates.

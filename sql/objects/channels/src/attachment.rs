@@ -11,6 +11,7 @@ use sightline_chart::spec::{Field, Format, Kind, Mark, Spec};
 use sightline_chart::{Chart, Sketch};
 use sightline_context::database::Database;
 use sightline_context::error::from_datafusion;
+use sightline_context::login::{Claims, Login};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_plan::chart::drawing;
@@ -37,8 +38,13 @@ pub struct Figure {
 /// What is drawn.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Subject {
-    /// A chart or dashboard, as a role sees it.
-    Object { oid: u32, role: u32 },
+    /// A chart or dashboard, as a role with these claims sees it.
+    Object {
+        oid: u32,
+        role: u32,
+        #[serde(default, skip_serializing_if = "Claims::is_empty")]
+        claims: Claims,
+    },
     /// The history of an alert's column: for each instance, its name and its timestamped values.
     Values { column: String, instances: Vec<(String, Vec<(i64, f64)>)> },
 }
@@ -64,7 +70,11 @@ impl Figure {
         let def = request.object(ctx)?;
         Ok((
             Figure {
-                subject: Subject::Object { oid: def.id.0, role: ctx.identity.role.0 },
+                subject: Subject::Object {
+                    oid: def.id.0,
+                    role: ctx.identity.role.0,
+                    claims: ctx.login().claims.clone(),
+                },
                 arguments: request.arguments,
             },
             def.name.clone(),
@@ -79,7 +89,15 @@ impl Figure {
 pub(crate) async fn draw_attachment(database: &Arc<Database>, tenant: TenantId, figure: Figure) -> Result<Attachment> {
     let drawn = async {
         match figure.subject {
-            Subject::Object { oid, role } => draw_object(database, tenant, (oid, RoleId(role)), figure.arguments).await,
+            Subject::Object { oid, role, claims } => {
+                let login = Arc::new(Login { claims, ..Login::default() });
+                draw_object(
+                    Session::open_nested(database, tenant, RoleId(role), Vec::new(), login)?,
+                    oid,
+                    figure.arguments,
+                )
+                .await
+            }
             Subject::Values { column, instances } => {
                 let (spec, sketch) =
                     of_values(column, &instances, &figure.arguments).map_err(|e| from_datafusion(e.into()))?;
@@ -104,13 +122,7 @@ pub(crate) async fn draw_attachment(database: &Arc<Database>, tenant: TenantId, 
     tokio::time::timeout(DRAWING_MAX, Box::pin(drawn)).await.unwrap_or_else(late)
 }
 
-async fn draw_object(
-    database: &Arc<Database>,
-    tenant: TenantId,
-    (oid, role): (u32, RoleId),
-    arguments: Vec<(String, String)>,
-) -> Result<Attachment> {
-    let mut session = Session::open_internal(database, tenant, role, Vec::new())?;
+async fn draw_object(mut session: Session, oid: u32, arguments: Vec<(String, String)>) -> Result<Attachment> {
     let ctx = session.context()?;
     let def = Object::by_oid(&ctx.snapshot.catalog, oid)?.def;
     let size = SIZE

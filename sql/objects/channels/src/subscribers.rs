@@ -1,8 +1,8 @@
 //! CREATE DELIVERY: one person's subscription to a dashboard, a report or an alert.
 //!
-//! A delivery is an object that its subscriber owns, so it runs, and is read, with that role's privileges, policies and masks. That of
-//! a dashboard or report is a job whose run queues one notification. That of an alert has no runs: the alert's evaluation asks for its
-//! [subscribers](list_subscribers).
+//! A delivery is an object that its subscriber owns, so it runs, and is read, with that role's privileges, policies and masks, and
+//! with the [claims](sightline_context::user) of a provider's user. That of a dashboard or report is a job whose run queues one
+//! notification. That of an alert has no runs: the alert's evaluation asks for its [subscribers](list_subscribers).
 
 pub(crate) mod kind;
 pub mod leave;
@@ -14,12 +14,14 @@ use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::object::mailbox::{parse_mailboxes, to_ascii_domain};
 use sightline_context::query::QueryContext;
+use sightline_context::user::load_login;
 use sightline_lifecycle::kind::require_clause;
 use sightline_storage::catalog::{ObjectDef, TenantCatalog};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::privileges::privilege;
 
+use crate::attachment::Subject;
 use crate::outbox::Addressee;
 
 /// The option of a channel that lets every role with USAGE subscribe, to addresses in these domains.
@@ -49,11 +51,26 @@ impl Subscriber {
         self.delivery.clauses.delivery.to.as_deref()
     }
 
-    /// Checks what may have changed since CREATE: whether the owner may see the target, and the channel accepts the address.
+    /// The subscriber's role and claims, as which a chart or dashboard is drawn.
     ///
     /// # Errors
-    /// 42501.
+    /// Those of [`load_login`].
+    pub fn build_subject(&self, ctx: &QueryContext, oid: u32) -> Result<Subject> {
+        let claims = load_login(&ctx.snapshot, &self.delivery.def, ctx.now_us)?.claims;
+        Ok(Subject::Object { oid, role: self.delivery.def.owner.0, claims })
+    }
+
+    /// Checks what may have changed since CREATE.
+    ///
+    /// # Errors
+    /// 42501, 28000.
     fn authorize_sending(&self, ctx: &QueryContext) -> Result<Allowed> {
+        load_login(&ctx.snapshot, &self.delivery.def, ctx.now_us)?;
+        self.authorize_owner(ctx)
+    }
+
+    /// Whether the owner may see the target, and the channel accepts the address.
+    fn authorize_owner(&self, ctx: &QueryContext) -> Result<Allowed> {
         let (identity, target) = (ctx.identity_of(self.delivery.def.owner)?, &self.target.def);
         let owner = QueryContext { identity, ..ctx.with_snapshot(ctx.snapshot.clone(), None) };
         let allowed = match target.kind {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use sightline_context::object::Object;
-use sightline_context::object::options::POLICIES;
+use sightline_context::object::options::{FOLDER, POLICIES};
 use sightline_context::query::QueryContext;
 use sightline_lifecycle::dump::{DumpedState, Restored};
 use sightline_lifecycle::erasure::PersonalData;
@@ -12,6 +12,7 @@ use sightline_lifecycle::statement::query::{ReservedNames, check_parameters, pla
 use sightline_session::chart::is_reserved;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
+use sightline_storage::catalog::level::DELIVERIES_LEVEL;
 use sightline_types::column::Column;
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
@@ -26,7 +27,7 @@ impl ObjectHandler for ChartHandler {
     fn spec(&self) -> KindSpec {
         KindSpec {
             kind: ObjectKind::Chart,
-            options: &[POLICIES],
+            options: &[POLICIES, FOLDER],
             histories: &[],
             hidden_tables: &[],
             restore_pause: RestorePause::IfTriggered,
@@ -37,8 +38,8 @@ impl ObjectHandler for ChartHandler {
         require_query(object).map(drop)
     }
 
-    fn find_feature_level(&self, _: &Object) -> u32 {
-        BASE_LEVEL
+    fn find_feature_level(&self, chart: &Object) -> u32 {
+        if chart.find_folder().is_some() { DELIVERIES_LEVEL } else { BASE_LEVEL }
     }
 
     fn export_state(&self, _: &QueryContext, _: &Object) -> Result<DumpedState> {

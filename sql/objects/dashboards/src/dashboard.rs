@@ -6,7 +6,7 @@ use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::duration::parse_duration_us;
 use sightline_context::object::Object;
-use sightline_context::object::options::{Omitted, OptionSpec, POLICIES, Takes};
+use sightline_context::object::options::{FOLDER, Omitted, OptionSpec, POLICIES, Takes};
 use sightline_context::query::QueryContext;
 use sightline_lifecycle::dump::{DumpedState, Restored};
 use sightline_lifecycle::erasure::PersonalData;
@@ -26,9 +26,12 @@ use crate::controls;
 const PANELS_MAX: usize = 100;
 const TEXTS_MAX: usize = 100;
 const TEXT_CHARS_MAX: usize = 10_000;
+const TABS_MAX: usize = 20;
+const TAB_CHARS_MAX: usize = 100;
 
 const OPTIONS: &[OptionSpec] = &[
     POLICIES,
+    FOLDER,
     ("title", Takes::Text, Omitted::Unset),
     ("theme", Takes::OneOf(&["light", "dark", "print", "report"]), Omitted::Unset),
     ("locale", Takes::OneOf(&["en", "zh", "zh-CN"]), Omitted::Unset),
@@ -52,10 +55,14 @@ impl ObjectHandler for DashboardHandler {
         object.clauses.refresh.as_deref().map(parse_duration_us).transpose().map(drop)
     }
 
-    /// An older node cannot parse column filters, text tiles, parameters, ON CLICK or REFRESH ON CHANGE.
+    /// An older node cannot parse column filters, text tiles, tabs, parameters, ON CLICK or REFRESH ON CHANGE.
     fn find_feature_level(&self, dashboard: &Object) -> u32 {
-        let has_texts = read_rows(dashboard).is_ok_and(|rows| rows.iter().any(|row| !row.texts.is_empty()));
-        if has_texts || dashboard.parameters().iter().any(|parameter| parameter.binding.is_some()) {
+        let is_recent = |row: &Row| !row.texts.is_empty() || row.tab.is_some();
+        let has_recent_rows = read_rows(dashboard).is_ok_and(|rows| rows.iter().any(is_recent));
+        if has_recent_rows
+            || dashboard.find_folder().is_some()
+            || dashboard.parameters().iter().any(|parameter| parameter.binding.is_some())
+        {
             return DELIVERIES_LEVEL;
         }
         let has_clicks = read_rows(dashboard).is_ok_and(|rows| rows.iter().any(|row| !row.clicks.is_empty()));
@@ -139,10 +146,15 @@ fn read_rows(dashboard: &Object) -> Result<&[Row]> {
 /// 42P17.
 pub fn check_layout(def: &ObjectDef, rows: &[Row]) -> Result<()> {
     let texts = || rows.iter().flat_map(|row| &row.texts);
+    let tabs = Vec::from_iter(rows.chunk_by(|a, b| a.tab == b.tab).filter_map(|rows| rows[0].tab.as_ref()));
     let wrong = if def.named.len() > PANELS_MAX {
         format!("a dashboard can have at most {PANELS_MAX} charts")
     } else if texts().count() > TEXTS_MAX || texts().any(|text| text.markdown.chars().count() > TEXT_CHARS_MAX) {
         format!("a dashboard can have at most {TEXTS_MAX} texts of {TEXT_CHARS_MAX} characters")
+    } else if tabs.len() > TABS_MAX {
+        format!("a dashboard can have at most {TABS_MAX} tabs")
+    } else if tabs.iter().any(|tab| tab.trim().is_empty() || tab.chars().count() > TAB_CHARS_MAX) {
+        format!("the name of a tab must have from 1 to {TAB_CHARS_MAX} characters, and not only spaces")
     } else if rows.iter().any(|row| row.shares().any(|share| share < 0.1) || row.said_width() > ROW_WIDTH) {
         format!("the charts of a row share a WIDTH of {ROW_WIDTH}, of which each needs more than 1")
     } else if rows.iter().filter_map(|row| row.height).any(|height| !(60..=2000).contains(&height)) {

@@ -87,7 +87,8 @@ pub(crate) fn register(registry: &mut Registry) {
 }
 
 fn list_entries(snapshot: &TenantSnapshot) -> impl Iterator<Item = Entry<'_>> {
-    snapshot.records.of(RecordKind::State, ObjectId(0)).filter_map(|(key, record)| {
+    let prefix = RecordKey { kind: RecordKind::State, object: ObjectId(0), name: PREFIX.to_string() };
+    snapshot.records.list_prefixed(prefix).filter_map(|(key, record)| {
         let mut parts = key.name.strip_prefix(PREFIX)?.split(':');
         let (role, expires_us) = (RoleId(parts.next()?.parse().ok()?), parts.next()?.parse().ok()?);
         Some(Entry { key, record, role, expires_us, id: parts.next()? })

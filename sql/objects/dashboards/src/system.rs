@@ -43,7 +43,8 @@ const CHARTS: &str = "15122\tsys\tcharts\tv
     owner:name             The role that owns it.
     comment:text           Its comment, or NULL.
     read_parameters:_text  The names of the parameters that its query uses.
-    relations:jsonb        The relations by which a column filter can reach it, each with `schema` and `relation`.";
+    relations:jsonb        The relations by which a column filter can reach it, each with `schema` and `relation`.
+    folder:text            The option `folder`, or NULL.";
 
 fn charts(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Chart), &|chart, _| {
@@ -53,7 +54,7 @@ fn charts(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch
         let relations = Vec::from_iter(named.into_iter().filter_map(|oid| describe_relation(ctx, oid)));
         Ok(row(ctx, &chart.def, parameters.into(), ".png")
             .into_iter()
-            .chain([read.into(), Value::json(&relations)])
+            .chain([read.into(), Value::json(&relations), chart.find_folder().into()])
             .collect())
     })
 }
@@ -83,7 +84,8 @@ const DASHBOARDS: &str = "15123\tsys\tdashboards\tv
     refresh:text       The interval of REFRESH EVERY, `on change`, or NULL.
     options:jsonb      The options of WITH, as an object.
     time_zone:text     The time zone stored with its definition.
-    search_path:_text  The schemas in which its SQL resolves names.";
+    search_path:_text  The schemas in which its SQL resolves names.
+    folder:text        The option `folder`, or NULL.";
 
 fn dashboards(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Dashboard), &|dashboard, _| {
@@ -102,6 +104,7 @@ fn dashboards(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordB
             Value::json(&BTreeMap::from_iter(options)),
             (&def.time_zone).into(),
             def.search_path.clone().into(),
+            dashboard.find_folder().into(),
         ];
         Ok(row(ctx, def, Vec::from_iter(charts).into(), "").into_iter().chain(own).collect())
     })
@@ -155,7 +158,8 @@ const PANELS: &str = "15621\tsys\tdashboard_panels\tv
     width:int4         Its WIDTH in twelfths of the row; NULL if it shares the remainder.
     height:int4        The row's HEIGHT in pixels; NULL for the default.
     on_click:text      Its ON CLICK clauses as SQL, or NULL.
-    text:text          The Markdown of a text, or NULL.";
+    text:text          The Markdown of a text, or NULL.
+    tab:text           The name of the row's tab, or NULL.";
 
 fn build_panels(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     // The stored names may be outdated.
@@ -184,6 +188,7 @@ fn build_panels(ctx: &QueryContext, relation: &'static Relation) -> Result<Recor
                     row.height.map(u64::cast_signed).into(),
                     Some(clicks.join(" ")).filter(|clicks| !clicks.is_empty()).into(),
                     text.into(),
+                    row.tab.clone().into(),
                 ]);
             }
         }

@@ -92,7 +92,7 @@ pub(crate) fn build_catalog(ctx: &Arc<QueryContext>, warnings: &mut Vec<Notice>)
     }
     let omitted = find_omitted(ctx);
     for def in source.objects.values() {
-        if omitted.contains(&def.id.0) {
+        if omitted.contains(&def.id.0) || def.user.is_some() {
             export.omit_object(def, warnings);
         } else {
             export.add_object(def)?;
@@ -177,6 +177,11 @@ impl Export {
         let title = format!("{} {schema}.{}", def.kind.noun(), def.name);
         let text = format!("the dump leaves out the definition of {title}");
         self.omitted_objects.push(title);
+        // Restored without its user's claims, it would send other rows.
+        if def.user.is_some() {
+            let warning = build_warning(text, "BACKUP includes it.");
+            return warnings.push(warning.detail("It belongs to a user of an identity provider."));
+        }
         let warning = build_warning(text, "Take the dump as the owner of the database or as a superuser.");
         warnings.push(warning.detail("The role has no privilege on it, or on an object that it needs."));
     }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use sightline_context::database::Database;
 use sightline_context::object::{LAST_SUCCESS_AT, RUN_ID, SCHEDULED_AT};
 use sightline_context::settings::Settings;
+use sightline_context::user::load_login;
 use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
@@ -98,7 +99,8 @@ impl Work {
     /// 57P03 if this node has lost the tenant.
     #[boxed]
     pub async fn open_session(&self, database: &Arc<Database>) -> Result<Session> {
-        let mut session = Session::open_internal(database, self.tenant, self.def.owner, self.settings())?;
+        let login = load_login(&*database.engine.snapshot(self.tenant)?, &self.def, database.engine.clock().now_us())?;
+        let mut session = Session::open_nested(database, self.tenant, self.def.owner, self.settings(), login.into())?;
         // Terms only increase, so the session is in the same tenure.
         self.find_tenure(database)?;
         session.pass_barrier().await?;

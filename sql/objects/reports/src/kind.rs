@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use sightline_context::object::Object;
-use sightline_context::object::options::{Omitted, OptionSpec, POLICIES, Takes};
+use sightline_context::object::options::{FOLDER, Omitted, OptionSpec, POLICIES, Takes};
 use sightline_context::query::QueryContext;
 use sightline_lifecycle::dump::{DumpedState, Restored};
 use sightline_lifecycle::erasure::PersonalData;
@@ -11,6 +11,7 @@ use sightline_lifecycle::kind::{KindSpec, ObjectHandler, RestorePause, require_c
 use sightline_lifecycle::statement::restore::record_reads;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
+use sightline_storage::catalog::level::DELIVERIES_LEVEL;
 use sightline_storage::cluster::CONSOLE_LEVEL;
 use sightline_syntax::parser::object::Block;
 use sightline_types::column::Column;
@@ -21,6 +22,7 @@ use crate::check::{check_blocks, list_unread};
 
 const OPTIONS: &[OptionSpec] = &[
     POLICIES,
+    FOLDER,
     ("title", Takes::Text, Omitted::Unset),
     ("page", Takes::OneOf(&["A3", "A4", "A5", "letter", "legal"]), Omitted::Is("A4")),
     ("orientation", Takes::OneOf(&["portrait", "landscape"]), Omitted::Is("portrait")),
@@ -44,8 +46,8 @@ impl ObjectHandler for ReportHandler {
         require_clause(object.clauses.source.as_ref(), ObjectKind::Report, "AS").map(drop)
     }
 
-    fn find_feature_level(&self, _: &Object) -> u32 {
-        CONSOLE_LEVEL
+    fn find_feature_level(&self, report: &Object) -> u32 {
+        if report.find_folder().is_some() { DELIVERIES_LEVEL } else { CONSOLE_LEVEL }
     }
 
     /// The files of its runs stay with the original, whose mails link to them.

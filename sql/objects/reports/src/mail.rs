@@ -119,11 +119,16 @@ async fn render_file(ctx: &Arc<QueryContext>, address: &Address) -> Result<Rende
 
 fn describe_link(ctx: &QueryContext, address: &Address, file: &ReportFile, language: Language) -> Result<String> {
     let (name, megabytes) = (&file.name, file.bytes.len() as f64 / 1e6);
-    let Some(base) = find_public_url(&ctx.database) else {
+    let refuse = |hint| {
         let message = format!("{name} has {megabytes:.1} MB, and a mail can attach at most 10 MB");
-        return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-            .hint("Set public_url, and the mail will have a link instead."));
+        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).hint(hint)
     };
+    // A link with claims could not read the stored run.
+    if !ctx.login().claims.is_empty() {
+        return Err(refuse("Download the report in the console."));
+    }
+    let base = find_public_url(&ctx.database)
+        .ok_or_else(|| refuse("Set public_url, and the mail will have a link instead."))?;
     let lifetime = format!("{RETENTION_DAYS} days");
     let terms = Terms { lifetime: Some(&lifetime), ..Terms::default() };
     let link = format!("{}{}", base.as_str().trim_end_matches('/'), address.sign(ctx, &terms)?);

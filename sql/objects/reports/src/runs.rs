@@ -84,7 +84,8 @@ pub(crate) fn build_store_ops(ctx: &QueryContext, new: NewRun<'_>) -> Result<Vec
         new.report.id.0.into(),
         (&new.report.name).into(),
         now_us.into(),
-        ctx.identity.role.0.into(),
+        // What was rendered with one user's claims is not for the role's other sessions.
+        if ctx.login().claims.is_empty() { ctx.identity.role.0 } else { 0 }.into(),
         (&ctx.identity.role_name).into(),
         file.format.extension().into(),
         (&file.name).into(),

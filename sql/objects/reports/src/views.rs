@@ -30,7 +30,8 @@ const REPORTS: &str = "15720\tsys\treports\tv
     formats:_text         The available formats. `csv` needs a TABLE block.
     path:text             The URL path, without the format's extension.
     owner:name            The role that owns it.
-    comment:text          Its comment, or NULL.";
+    comment:text          Its comment, or NULL.
+    folder:text           The option `folder`, or NULL.";
 
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(SystemRelation::declare(Exposure::Nothing, REPORTS, build_reports, "Reports."));
@@ -65,6 +66,7 @@ fn build_reports(ctx: &QueryContext, relation: &'static Relation) -> Result<Reco
             build_path(ctx, &build_address_name(ctx, def)).into(),
             role_name(ctx, def.owner.0).into_owned().into(),
             def.comment.clone().into(),
+            report.find_folder().into(),
         ])
     }))
 }

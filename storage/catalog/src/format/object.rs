@@ -49,6 +49,8 @@ pub struct ObjectMessage {
     named: Vec<u32>,
     #[prost(uint32, repeated, tag = "21")]
     reads: Vec<u32>,
+    #[prost(string, optional, tag = "22")]
+    user: Option<String>,
 }
 
 /// `kind`: 0 manual, 1 every so many microseconds, 2 days or 3 months, 4 cron, 5 once, 6 behind others.
@@ -221,6 +223,7 @@ impl From<&ObjectDef> for ObjectMessage {
             schema: s.schema.0,
             name: s.name.clone(),
             owner: s.owner.0,
+            user: s.user.clone(),
             trigger: Some((&s.trigger).into()),
             kind: place(&ObjectKind::ALL, &s.kind),
             locale: s.locale.clone(),
@@ -248,6 +251,7 @@ impl TryFrom<ObjectMessage> for ObjectDef {
             schema: SchemaId(s.schema),
             name: s.name,
             owner: RoleId(s.owner),
+            user: s.user,
             trigger: required(s.trigger, "an object")?.try_into()?,
             kind: placed(&ObjectKind::ALL, s.kind, "an object")?,
             locale: s.locale,

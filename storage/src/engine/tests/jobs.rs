@@ -14,6 +14,7 @@ fn schedule(name: &str, trigger: Trigger) -> ObjectDef {
         trigger,
         kind: Default::default(),
         locale: String::new(),
+        user: None,
         clauses: "SELECT 1".to_string(),
         named: Vec::new(),
         reads: Vec::new(),

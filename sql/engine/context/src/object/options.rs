@@ -35,6 +35,8 @@ pub enum Takes {
     Addresses,
     Address,
     HostName,
+    /// Names with slashes between them.
+    Folder,
     OneOf(&'static [&'static str]),
 }
 
@@ -52,7 +54,15 @@ pub const PORT: Takes = Takes::Count(65_535);
 /// With `owner`, readers get what the object's owner sees, whatever row policies and masks bind them.
 pub const POLICIES: OptionSpec = ("policies", Takes::OneOf(&["caller", "owner"]), Omitted::Is("caller"));
 
+/// Where the console lists an object.
+pub const FOLDER: OptionSpec = ("folder", Takes::Folder, Omitted::Unset);
+const FOLDER_CHARS_MAX: usize = 200;
+
 impl Object {
+    pub fn find_folder(&self) -> Option<String> {
+        self.option(FOLDER.0).map(str::to_string)
+    }
+
     /// The TYPE of a channel, probe or model.
     pub fn of_type(&self) -> &str {
         self.clauses.of_type.as_deref().unwrap_or_default()
@@ -201,6 +211,11 @@ fn check(key: &str, takes: Takes, value: &OptionValue) -> Result<()> {
         Takes::Addresses => (parse_mailboxes(text).is_some(), "email addresses with commas between them".to_string()),
         Takes::Address => (parse_mailboxes(text).is_some_and(|all| all.len() == 1), "one email address".to_string()),
         Takes::HostName => (text.is_ascii() && to_ascii_domain(text).is_some(), "a host name".to_string()),
+        Takes::Folder => {
+            let is_name = |name: &str| !name.is_empty() && name.trim() == name;
+            let is_path = text.split('/').all(is_name) && text.chars().count() <= FOLDER_CHARS_MAX;
+            (is_path, format!("a path of at most {FOLDER_CHARS_MAX} characters, such as 'Sales/Weekly'"))
+        }
         Takes::OneOf(words) => {
             (words.iter().any(|w| w.eq_ignore_ascii_case(text)), format!("one of {}", words.join(", ")))
         }

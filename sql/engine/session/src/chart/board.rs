@@ -13,7 +13,7 @@ use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_plan::chart::{drawing, named};
 use sightline_syntax::chart_call::CURRENCY_LOCALE;
-use sightline_syntax::parser::object::{BindingKind, ClickAction, Source, Tile, written};
+use sightline_syntax::parser::object::{BindingKind, ClickAction, Row, Source, Tile, written};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::function_error::from_function;
 
@@ -84,32 +84,43 @@ impl Board {
         let calls =
             PanelCalls { ctx: &ctx, object, arguments: &arguments, controls: &controls, fixed: &fixed, format, part };
         let (mut numbered, mut described_rows, mut shown) = (panels.iter().enumerate(), Vec::new(), Vec::new());
-        for row in rows {
-            let tiles = row.list_tiles();
+        let tab = choose_tab(object, rows, request)?;
+        for (row, previous) in rows.iter().zip([&None].into_iter().chain(rows.iter().map(|row| &row.tab))) {
+            let (tiles, is_shown) = (row.list_tiles(), tab.is_none() || tab == row.tab.as_ref());
             let room = board.spec.width - GAP * (tiles.len() + 1) as f64;
             let (height, mut placed, mut described) = (row.height.unwrap_or(ROW_HEIGHT), Vec::new(), Vec::new());
             for (share, (tile, _)) in row.shares().zip(tiles) {
                 let width = (room * share).floor().max(100.0);
-                let place = |drawn, markdown| Panel { width, height: height as f64, drawn, markdown };
+                let place = |drawn, markdown, number| Panel {
+                    width,
+                    height: height as f64,
+                    drawn,
+                    markdown,
+                    number,
+                    tab: None,
+                };
                 if let Tile::Text(markdown) = tile {
-                    placed.push(place(Ok(String::new()), Some(markdown.to_string())));
+                    placed.push(place(Ok(String::new()), Some(markdown.to_string()), 0));
                     described
                         .extend(is_page.then(|| json!({"share": share, "html": dashboard::write_tile_html(markdown)})));
                     continue;
                 }
                 let (number, panel) = numbered.next().ok_or_else(|| Error::internal("a chart has no panel"))?;
-                if part == Part::Whole || part == Part::Panel(number) {
+                if part == Part::Whole && is_shown || part == Part::Panel(number) {
                     let drill = panel.follow_clicks(number, &fixed, part != Part::Whole)?;
                     board.queries.push(calls.write_query(&drill, width, height));
-                    placed.push(place(Err(drill.chart.def.name.clone()), None));
+                    placed.push(place(Err(drill.chart.def.name.clone()), None, number));
                     shown.push(drill);
                 }
                 if is_page {
                     described.push(json!({"share": share, "steps": panel.describe(&ctx, object, &fixed)?}));
                 }
             }
-            board.rows.push(placed);
-            described_rows.push(json!({"height": height, "panels": described}));
+            if let Some(first) = placed.first_mut().filter(|_| is_shown) {
+                first.tab = row.tab.clone().filter(|_| row.tab != *previous);
+                board.rows.push(placed);
+            }
+            described_rows.push(json!({"height": height, "panels": described, "tab": row.tab}));
         }
         if part == Part::Whole && !is_page {
             let applied = filters::list_applied(&ctx, object, &controls, request, &shown)?;
@@ -172,6 +183,16 @@ impl Board {
 fn refuse_unknown(dashboard: &Object, what: &str, name: &str) -> Error {
     let message = format!("dashboard \"{}\" has no {what} \"{name}\"", dashboard.def.name);
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+}
+
+/// The only tab to draw; none for all. A page falls back to the first, since a bookmark outlives a tab's name.
+fn choose_tab<'a>(object: &Object, rows: &'a [Row], request: &Request) -> Result<Option<&'a String>> {
+    let (wanted, mut tabs) = (request.argument("view.tab"), rows.iter().filter_map(|row| row.tab.as_ref()));
+    match (wanted, tabs.clone().find(|tab| Some(*tab) == wanted)) {
+        (_, None) if request.format == Format::Html || request.argument(PANEL).is_some() => Ok(tabs.next()),
+        (Some(name), None) => Err(refuse_unknown(object, "tab", name)),
+        (_, found) => Ok(found),
+    }
 }
 
 fn read_part(object: &Object, request: &Request, panel_count: usize) -> Result<Part> {

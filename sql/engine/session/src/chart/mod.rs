@@ -45,6 +45,8 @@ const PANEL: &str = "panel";
 const DRILL: &str = "drill.";
 /// The prefix of the argument that searches the options of a control, as in `search.p_state=tex`.
 const SEARCH: &str = "search.";
+/// The prefix of the arguments in which a page keeps its own state. Only `view.tab` matters to the server.
+const VIEW: &str = "view.";
 /// Panels whose queries run at a time.
 const PANELS_AT_ONCE: usize = 4;
 
@@ -133,7 +135,7 @@ pub fn is_reserved(name: &str) -> bool {
     // Charts had parameters with these names before they became options. Such a parameter hides the option.
     is_of_chart(name) && name != "rise" && !is_of_table(name)
         || SHORT.iter().any(|(short, _)| *short == name)
-        || [DRILL, SEARCH].iter().any(|prefix| name.starts_with(prefix))
+        || [DRILL, SEARCH, VIEW].iter().any(|prefix| name.starts_with(prefix))
         || [PANEL, named::DASHBOARD, token::SIGNATURE].contains(&name)
 }
 

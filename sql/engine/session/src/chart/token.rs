@@ -21,7 +21,7 @@ use sightline_types::ids::TenantId;
 use sightline_types::object_kind::ObjectKind;
 
 use super::panel::has_parameter;
-use super::{DRILL, PANEL, Request, SEARCH, build_address_name, filters};
+use super::{DRILL, PANEL, Request, SEARCH, VIEW, build_address_name, filters};
 use crate::delegation::Delegate;
 
 /// The argument of an address that holds its pass.
@@ -33,7 +33,7 @@ const TABLE_VIEW: [&str; 3] = ["table_sort", "table_offset", "table_pivot"];
 impl Request {
     /// Whether a signature leaves this argument open: a page asks for its own pictures again, in other sizes and ranges.
     fn is_free(&self, name: &str) -> bool {
-        let is_of_page = name.starts_with(DRILL) || name.starts_with(SEARCH) || TABLE_VIEW.contains(&name);
+        let is_of_page = [DRILL, SEARCH, VIEW].iter().any(|own| name.starts_with(own)) || TABLE_VIEW.contains(&name);
         let is_of_page = self.kind == ObjectKind::Dashboard && is_of_page;
         self.format == Format::Html && (is_of_page || [PANEL, "width", "x_min", "x_max"].contains(&name))
     }

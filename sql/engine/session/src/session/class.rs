@@ -6,6 +6,7 @@ use sightline_context::meter::Weight;
 use sightline_syntax::parser::Body;
 use sightline_syntax::parser::feature::credential::CredentialStatement;
 use sightline_syntax::parser::feature::link::RevokeLink;
+use sightline_syntax::parser::feature::preference::SetPreference;
 use sightline_syntax::parser::feature::quota::QuotaStatement;
 use sightline_syntax::parser::feature::{Audit, FeatureStatement};
 use sightline_syntax::parser::maintain::Maintain;
@@ -129,5 +130,6 @@ fn classify_feature(statement: &dyn FeatureStatement) -> StatementClass {
     // These only end a credential, and check themselves whose it is.
     let is_revocation = statement.downcast::<RevokeLink>().is_some()
         || matches!(statement.downcast::<CredentialStatement>(), Some(CredentialStatement::DropSession { .. }));
-    StatementClass { audit, weight, could_widen: !is_revocation, ..ADMINISTRATION }
+    let is_personal = statement.downcast::<SetPreference>().is_some();
+    StatementClass { audit, weight, could_widen: !is_revocation && !is_personal, ..ADMINISTRATION }
 }

@@ -12,6 +12,7 @@ use sightline_context::memory::{Owner, StatementMemory};
 use sightline_context::query::{LONG_BYTES, QueryContext, run_blocking};
 use sightline_context::resolve::TEMPORARY;
 use sightline_context::settings::Acting;
+use sightline_context::user::narrow_identity;
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
 use sightline_storage::engine::Engine;
 use sightline_storage::snapshot::TenantSnapshot;
@@ -214,7 +215,7 @@ impl Session {
                 _ => e,
             })
         };
-        let mut identity = Identity { scope: self.registered.login.scope, ..known(role)? };
+        let mut identity = narrow_identity(known(role)?, &snapshot.catalog, &self.registered.login);
         if role != session {
             identity.session_user = known(session)?.role_name;
         }

@@ -7,6 +7,7 @@ use sightline_syntax::parser::Body;
 use sightline_syntax::parser::tenant::RoleStatement;
 use sightline_syntax::parser::utility::Set;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::object_kind::ObjectKind;
 
 use super::Session;
 use super::class::classify_statement;
@@ -35,7 +36,10 @@ impl Session {
             return login.require_unnarrowed("changing the role");
         }
         let class = classify_statement(body);
-        if !class.scopes.contains(&login.scope) || class.could_widen {
+        // The delivery of a provider's user runs with that user's claims.
+        let keeps_claims =
+            login.provider.is_some() && matches!(body, Body::Object(s) if s.kind == ObjectKind::Delivery);
+        if !class.scopes.contains(&login.scope) || class.could_widen && !keeps_claims {
             return login.require_unnarrowed(body.command());
         }
         Ok(())

@@ -102,7 +102,10 @@ pub(super) fn figure(ctx: &QueryContext, alert: &Object, notification: &Notifica
         arguments.extend(
             object.parameters().iter().filter_map(|parameter| Some((parameter.name.clone(), label(&parameter.name)?))),
         );
-        return Some(Figure { subject: Subject::Object { oid: chart.oid, role: alert.def.owner.0 }, arguments });
+        return Some(Figure {
+            subject: Subject::Object { oid: chart.oid, role: alert.def.owner.0, claims: Default::default() },
+            arguments,
+        });
     }
     let (column, traces) = (column?.clone(), ctx.database.extension::<Traces>().lock());
     let values =

@@ -91,8 +91,10 @@ fn notify_subscriber(
     let built = build_notifications(ctx, alert, (delivery.def.id.0 as usize, &route), news, t, false)?;
     for (notification, _) in built.into_iter().filter(|(_, suppressed_by)| suppressed_by.is_none()) {
         let mut figure = figure(ctx, alert, &notification).filter(|_| channel.shows_charts());
-        if let Some(Figure { subject: Subject::Object { role, .. }, .. }) = &mut figure {
-            *role = delivery.def.owner.0;
+        if let Some(Figure { subject, .. }) = &mut figure
+            && let Subject::Object { oid, .. } = *subject
+        {
+            *subject = subscriber.build_subject(ctx, oid)?;
         }
         let (addressee, zone) = (Some(subscriber.build_addressee(ctx)?), delivery.def.time_zone.clone());
         outbox.queue(Notification { figure, addressee, zone, ..notification });

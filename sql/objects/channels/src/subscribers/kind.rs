@@ -11,9 +11,10 @@ use sightline_context::object::Object;
 use sightline_context::object::filter::parse_conditions;
 use sightline_context::object::options::{Omitted, OptionSpec, Takes};
 use sightline_context::query::QueryContext;
+use sightline_context::user::record_login;
 use sightline_lifecycle::dump::{DumpedState, Restored};
 use sightline_lifecycle::erasure::PersonalData;
-use sightline_lifecycle::kind::{KindSpec, ObjectHandler, RestorePause};
+use sightline_lifecycle::kind::{Change, KindSpec, ObjectHandler, RestorePause};
 use sightline_lifecycle::trigger::Times;
 use sightline_lifecycle::work::{Work, Worked};
 use sightline_session::chart::is_reserved;
@@ -34,6 +35,7 @@ use crate::types::ChannelType;
 
 /// A role that can create nothing else can have these, so their number and their rate are limited.
 const OWNED_MAX: usize = 100;
+const SHARED_ROLE_MAX: usize = 10_000;
 const INTERVAL_US_MIN: i64 = 300_000_000;
 
 const OPTIONS: &[OptionSpec] = &[
@@ -103,23 +105,34 @@ impl ObjectHandler for DeliveryHandler {
 
     fn prepare_definition(&self, session: &mut Session, delivery: &mut Object, old: Option<&Object>) -> Result<()> {
         let ctx = session.context()?;
-        // Its runs would have the role without the claims or the scope of this login.
-        ctx.login().require_unnarrowed("subscribing")?;
-        let (catalog, owner) = (&ctx.snapshot.catalog, delivery.def.owner);
-        let owned = catalog.objects.values().filter(|def| def.kind == ObjectKind::Delivery && def.owner == owner);
-        if old.is_none() && owned.count() >= OWNED_MAX {
-            let message = format!("a role can own at most {OWNED_MAX} deliveries");
-            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
+        // Only the claims of a provider's user are renewed, so nothing else that narrows a login could apply to the runs.
+        if ctx.login().provider.is_none() {
+            ctx.login().require_unnarrowed("subscribing")?;
         }
-        let subscriber = Subscriber::load(catalog, delivery)?;
+        if old.is_none() {
+            // Claims do not bind the tenant's owner.
+            Arc::make_mut(&mut delivery.def).user = ctx.identity.user.clone().filter(|_| !ctx.identity.owner);
+            check_count(&ctx, &delivery.def)?;
+        }
+        let subscriber = Subscriber::load(&ctx.snapshot.catalog, delivery)?;
         check_channel(&ctx, &subscriber)?;
         check_filters(&ctx, &subscriber)?;
-        subscriber.authorize_sending(&ctx)?;
+        subscriber.authorize_owner(&ctx)?;
         if subscriber.address().is_some() && find_public_url(&ctx.database).is_none() {
             let warning = Notice::warning(SqlState::new("01000"), "messages cannot have an unsubscribe link");
             session.notice(warning.hint("Set public_url with ALTER SYSTEM."));
         }
         Ok(())
+    }
+
+    fn after_define<'a>(&self, session: &'a mut Session, change: Change<'a>) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let ctx = session.write_context()?;
+            if change.object.def.user.is_none() || change.object.def.user != ctx.identity.user {
+                return Ok(());
+            }
+            session.apply(change.allowed, record_login(&ctx.snapshot, ctx.identity.role, ctx.login(), ctx.now_us))
+        })
     }
 
     fn check_executable(&self, def: &ObjectDef) -> Result<()> {
@@ -144,6 +157,19 @@ impl ObjectHandler for DeliveryHandler {
 
 fn refuse(message: impl Into<String>) -> Error {
     Error::new(SqlState::INVALID_OBJECT_DEFINITION, message)
+}
+
+fn check_count(ctx: &QueryContext, new: &ObjectDef) -> Result<()> {
+    let all = ctx.snapshot.catalog.objects.values();
+    let of_role = Vec::from_iter(all.filter(|def| def.kind == ObjectKind::Delivery && def.owner == new.owner));
+    let message = if of_role.iter().filter(|def| def.user == new.user).count() >= OWNED_MAX {
+        format!("a {} can own at most {OWNED_MAX} deliveries", if new.user.is_some() { "user" } else { "role" })
+    } else if of_role.len() >= SHARED_ROLE_MAX {
+        format!("the users of a role can own at most {SHARED_ROLE_MAX} deliveries together")
+    } else {
+        return Ok(());
+    };
+    Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message))
 }
 
 fn check_trigger(subscriber: &Subscriber, now_us: i64) -> Result<()> {

@@ -14,7 +14,7 @@ use url::form_urlencoded::{Serializer, byte_serialize};
 
 use super::Subscriber;
 use crate::address::write_console_url;
-use crate::attachment::{Figure, Subject};
+use crate::attachment::Figure;
 use crate::links;
 use crate::outbox::files::MailOrder;
 use crate::outbox::{Notification, Outbox};
@@ -60,8 +60,7 @@ async fn queue_message(session: &mut Session, delivery: &Object) -> Result<()> {
     let arguments =
         Vec::from_iter([("timezone".to_string(), delivery.def.time_zone.clone())].into_iter().chain(filters));
     if subscriber.carries_file() && target.def.kind == ObjectKind::Dashboard {
-        let subject = Subject::Object { oid: target.def.id.0, role: delivery.def.owner.0 };
-        notification.figure = Some(Figure { subject, arguments });
+        notification.figure = Some(Figure { subject: subscriber.build_subject(&ctx, target.def.id.0)?, arguments });
     } else if subscriber.carries_file() {
         let query = Serializer::new(String::new()).extend_pairs(&arguments).finish();
         let format = delivery.option("format").unwrap_or("pdf").to_ascii_lowercase();

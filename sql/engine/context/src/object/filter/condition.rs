@@ -42,7 +42,7 @@ impl Condition {
             Scale::Numbers => (parse_ends(value, write_number), "It takes 10..20, 10.. or ..20."),
             Scale::Times => (
                 parse_period(&value.to_lowercase()).or_else(|| parse_ends(value, write_time)),
-                "It takes 2026-01-01..2026-03-31, today, yesterday, this month or last 30 days.",
+                "It takes 2026-01-01..2026-03-31, today, yesterday, this month, last month or last 30 days.",
             ),
         };
         let message = || format!("invalid value for filter \"{name}\": \"{value:.60}\"");
@@ -116,12 +116,13 @@ fn write_time(text: &str, is_upper: bool) -> Option<Bound> {
     })
 }
 
-/// Whole days, weeks, months, quarters or years, of which the last is the current one.
+/// Whole days, weeks, months, quarters or years, of which the last is the current one. Without a count, `last` means the previous one.
 fn parse_period(value: &str) -> Option<Vec<Bound>> {
     let (unit, first, end) = match Vec::from_iter(value.split_whitespace())[..] {
         ["today"] => ("day", 0, 1),
         ["yesterday"] => ("day", -1, 0),
         ["this", unit] => (unit, 0, 1),
+        ["last", unit] => (unit, -1, 0),
         ["last", count, unit] => {
             let count = count.parse::<u32>().ok().filter(|count| (1..=PERIODS_MAX).contains(count))?;
             (unit.strip_suffix('s').unwrap_or(unit), 1 - i64::from(count), 1)

@@ -1,6 +1,7 @@
 //! Statements that a registered feature runs. Each file parses the statements of one feature.
 
 pub mod backup;
+mod call;
 pub mod collation;
 pub mod credential;
 pub mod default_roles;
@@ -14,6 +15,7 @@ pub mod metrics;
 pub mod network;
 pub mod pack;
 pub mod policy;
+pub mod preference;
 pub mod privacy;
 pub mod quota;
 pub mod recovery;
@@ -101,6 +103,7 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     network::parse_statement,
     pack::parse_statement,
     policy::parse_statement,
+    preference::parse_statement,
     privacy::parse_statement,
     quota::parse_statement,
     recovery::parse_statement,

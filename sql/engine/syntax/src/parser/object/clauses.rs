@@ -109,6 +109,8 @@ pub struct Row {
     pub texts: Vec<super::TextTile>,
     /// In pixels.
     pub height: Option<u64>,
+    /// The name of its TAB. All rows of a dashboard have one or none has, and those of a tab are adjacent.
+    pub tab: Option<String>,
 }
 
 impl Row {
@@ -370,9 +372,7 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
         }
         ObjectKind::Secret if phrase(p, "AS RANDOM") => set(&mut c.source, Source::Random),
         ObjectKind::Secret if phrase(p, "AS") => set(&mut c.source, Source::Value(Secret::new(string(p)?))),
-        Dashboard if phrase(p, "AS") => {
-            set(&mut c.source, Source::Rows(p.parse_comma_separated(dashboard::parse_row)?))
-        }
+        Dashboard if phrase(p, "AS") => set(&mut c.source, Source::Rows(dashboard::parse_layout(p)?)),
         Dashboard if phrase(p, "REFRESH EVERY") => set(&mut c.refresh, duration(p)?) || c.is_live,
         Dashboard if phrase(p, "REFRESH ON CHANGE") => std::mem::replace(&mut c.is_live, true) || c.refresh.is_some(),
         ObjectKind::Report if phrase(p, "AS") => {

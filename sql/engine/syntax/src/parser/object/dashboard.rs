@@ -1,5 +1,6 @@
-//! The syntax that only dashboards have: parameters as controls, text tiles, and ON CLICK.
+//! The syntax that only dashboards have: parameters as controls, tabs, text tiles, and ON CLICK.
 
+use std::collections::HashSet;
 use std::fmt::{self, Display, Formatter};
 
 use sightline_types::keywords::quote_ident;
@@ -124,8 +125,27 @@ pub(super) fn parse_control(p: &mut Parser, text: &str, mut parameter: Parameter
     }
 }
 
+/// Parses `ROW …, …` or `TAB 'name' (ROW …, …), …`.
+pub(super) fn parse_layout(p: &mut Parser) -> Result<Vec<Row>, ParserError> {
+    if !is_word(p, 0, "TAB") {
+        return p.parse_comma_separated(parse_row);
+    }
+    let (mut rows, mut names) = (Vec::new(), HashSet::new());
+    p.parse_comma_separated(|p| {
+        expect(p, "TAB")?;
+        let (token, name) = (p.peek_token(), string(p)?);
+        if !names.insert(name.clone()) {
+            return p.expected("a name that no other tab has", token);
+        }
+        p.expect_token(&Token::LParen)?;
+        rows.extend(p.parse_comma_separated(parse_row)?.into_iter().map(|row| Row { tab: Some(name.clone()), ..row }));
+        p.expect_token(&Token::RParen).map(drop)
+    })?;
+    Ok(rows)
+}
+
 /// Parses `ROW ({ chart [WIDTH n] [ON CLICK …] | TEXT 'markdown' [WIDTH n] }, …) [HEIGHT n]`.
-pub(super) fn parse_row(p: &mut Parser) -> Result<Row, ParserError> {
+fn parse_row(p: &mut Parser) -> Result<Row, ParserError> {
     expect(p, "ROW")?;
     p.expect_token(&Token::LParen)?;
     let mut row = Row::default();

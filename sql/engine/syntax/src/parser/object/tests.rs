@@ -254,6 +254,7 @@ impl Chance {
                         width: c.some(|_| 3),
                     })),
                     height: c.some(|_| 200),
+                    tab: None,
                 };
                 let control = |c: &mut Chance| Parameter {
                     name: c.word(),
@@ -268,7 +269,11 @@ impl Chance {
                 };
                 let (parameters, refresh) = (self.some(|c| c.several(control)), self.maybe());
                 let is_live = refresh.is_none() && self.below(2) == 0;
-                Clauses { parameters, refresh, is_live, source: Some(Source::Rows(self.several(row))), ..none }
+                let mut rows = self.several(row);
+                if let Some(name) = self.maybe() {
+                    rows.iter_mut().zip(0..).for_each(|(row, n)| row.tab = Some(format!("{name}{}", n / 2)));
+                }
+                Clauses { parameters, refresh, is_live, source: Some(Source::Rows(rows)), ..none }
             }
         }
     }

@@ -103,7 +103,13 @@ impl Display for Source {
         match self {
             Source::Query(query) => write!(f, "AS {query}"),
             Source::Where(predicate) => write!(f, "WHERE {predicate}"),
-            Source::Rows(rows) => write!(f, "AS {}", commas(rows, ToString::to_string)),
+            Source::Rows(rows) => {
+                let tabs = rows.chunk_by(|a, b| a.tab == b.tab).map(|rows| match &rows[0].tab {
+                    Some(tab) => format!("TAB {} ({})", literal(tab), commas(rows, ToString::to_string)),
+                    None => commas(rows, ToString::to_string),
+                });
+                write!(f, "AS {}", Vec::from_iter(tabs).join(", "))
+            }
             Source::Blocks(blocks) => {
                 write!(f, "AS\n{}", Vec::from_iter(blocks.iter().map(ToString::to_string)).join(",\n"))
             }

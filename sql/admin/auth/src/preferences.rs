@@ -1,0 +1,127 @@
+//! What one person stores for themselves, such as the console's favourites: `CALL sys.set_preference` and `sys.preferences`.
+//!
+//! Each is a record named `preference:role:user:name`, where the user is empty unless the role is shared.
+
+use arrow::array::RecordBatch;
+use serde::{Deserialize, Serialize};
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::relation::Relation;
+use sightline_context::query::QueryContext;
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
+use sightline_context::stored::{decode_value, encode_value};
+use sightline_context::user::find_user_id;
+use sightline_session::answer::Answer;
+use sightline_session::hooks::FeatureStatements;
+use sightline_session::session::Session;
+use sightline_session::statement::done;
+use sightline_storage::catalog::level::DELIVERIES_LEVEL;
+use sightline_storage::command::Op;
+use sightline_storage::records::{RecordKey, RecordKind, Records};
+use sightline_syntax::parser::feature::FeatureStatement;
+use sightline_syntax::parser::feature::preference::SetPreference;
+use sightline_types::codec::json;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::{ObjectId, RoleId};
+
+use crate::realm::Realm;
+
+const PREFIX: &str = "preference:";
+const NAME_CHARS_MAX: usize = 200;
+const VALUE_BYTES_MAX: usize = 64 << 10;
+/// The most entries and bytes. Records are held in memory.
+const PERSON_MAX: (usize, usize) = (1000, 1 << 20);
+const TENANT_MAX: (usize, usize) = (100_000, 64 << 20);
+
+const SHAPE: &str = "15925\tsys\tpreferences\tv
+    name:text               The name that `sys.set_preference` was given.
+    value:jsonb             Its value.
+    updated_at:timestamptz  When it was last set.";
+
+#[derive(Serialize, Deserialize)]
+struct Preference {
+    /// The text of a `jsonb`, which keeps long numbers exact.
+    value: String,
+    updated_us: i64,
+}
+
+pub(crate) fn register(registry: &mut Registry) {
+    let description = "The caller's own [preferences](console.md#what-is-stored-for-you).";
+    registry.add(SystemRelation::declare(Exposure::Nothing, SHAPE, build_rows, description));
+    registry.add(FeatureStatements {
+        handles: |statement| statement.downcast::<SetPreference>().is_some(),
+        run: |session, statement| Box::pin(async move { set_preference(session, statement) }),
+        columns: |_| None,
+    });
+}
+
+fn make_key(name: String) -> RecordKey {
+    RecordKey { kind: RecordKind::State, object: ObjectId(0), name }
+}
+
+/// The role that logged in counts, so that neither SET ROLE nor a function of another owner shows somebody else's.
+fn make_own_prefix(ctx: &QueryContext) -> String {
+    let user = find_user_id(&ctx.snapshot.catalog, ctx.login()).unwrap_or_default();
+    format!("{PREFIX}{}:{user}:", ctx.limits.0.info.role.0)
+}
+
+fn build_rows(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let prefix = make_own_prefix(ctx);
+    relation.of(ctx.snapshot.records.list_prefixed(make_key(prefix.clone())).map(|(key, record)| {
+        let Preference { value, updated_us } = decode_value(&record.value)?;
+        Ok(vec![key.name[prefix.len()..].to_string().into(), value.into(), updated_us.into()])
+    }))
+}
+
+fn refuse(message: String) -> Error {
+    Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message)
+}
+
+/// Whether the records with a prefix stay within the limits once `key` has this many bytes.
+fn has_room(records: &Records, prefix: String, key: &RecordKey, bytes: usize, max: (usize, usize)) -> bool {
+    let others = records.list_prefixed(make_key(prefix)).filter(|(other, _)| *other != key);
+    let (count, bytes) = others.fold((1, bytes), |(count, bytes), (_, record)| (count + 1, bytes + record.value.len()));
+    count <= max.0 && bytes <= max.1
+}
+
+fn set_preference(session: &mut Session, statement: &dyn FeatureStatement) -> Result<Answer> {
+    let call = statement.downcast::<SetPreference>().ok_or_else(|| Error::internal("not a call of set_preference"))?;
+    session.writable()?;
+    // With the records that the transaction has written so far.
+    let ctx = session.context()?;
+    ctx.meta.require_level(DELIVERIES_LEVEL)?;
+    let Some(name) = call.name().filter(|name| !name.is_empty()) else {
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "a preference needs a name"));
+    };
+    if name.chars().count() > NAME_CHARS_MAX {
+        return Err(refuse(format!("the name of a preference can have at most {NAME_CHARS_MAX} characters")));
+    }
+    if call.value().is_some_and(|value| value.len() > VALUE_BYTES_MAX) {
+        return Err(refuse(format!("a preference can have at most {} KiB", VALUE_BYTES_MAX >> 10)));
+    }
+    let (records, prefix) = (&ctx.snapshot.records, make_own_prefix(&ctx));
+    let key = make_key(format!("{prefix}{name}"));
+    let value = call.value().map(json::normalize).transpose()?;
+    let value = value.map(|value| encode_value(&Preference { value, updated_us: ctx.now_us }));
+    for (owner, prefix, max) in [("person", prefix, PERSON_MAX), ("database", PREFIX.to_string(), TENANT_MAX)] {
+        if value.as_ref().is_some_and(|value| !has_room(records, prefix, &key, value.len(), max)) {
+            let message = format!("a {owner} can have at most {} preferences, of {} MiB in all", max.0, max.1 >> 20);
+            return Err(refuse(message).hint("Remove some by setting them to NULL."));
+        }
+    }
+    session.apply(authorize(&ctx.identity, Action::OwnSession)?, vec![Op::PutRecord(records.change(key, value))])?;
+    Ok(done("CALL"))
+}
+
+/// The operations that remove the preferences of dropped roles.
+pub(crate) fn remove_orphans(realm: &Realm) -> Vec<Op> {
+    let records = &realm.snapshot.records;
+    let find_first = |from: String| {
+        let (key, _) = records.find_next(&make_key(from))?;
+        key.name.strip_prefix(PREFIX)?.split_once(':')?.0.parse::<u32>().ok()
+    };
+    // A semicolon sorts just after a colon, so each step skips all records of a role.
+    let roles = std::iter::successors(find_first(PREFIX.to_string()), |role| find_first(format!("{PREFIX}{role};")));
+    let dropped = roles.filter(|role| realm.find_role_by_id(RoleId(*role)).is_none());
+    let orphans = dropped.flat_map(|role| records.list_prefixed(make_key(format!("{PREFIX}{role}:"))));
+    orphans.map(|(key, _)| Op::PutRecord(records.change(key.clone(), None))).collect()
+}
