@@ -97,8 +97,9 @@ class Pages(DashboardTest):
     def test_marks_have_exact_values_or_none(self):
         cases = [
             ("SELECT 'c' || n, 20 - n FROM generate_series(1, 9) n VISUALISE DRAW pie SETTING top => 2", ["c1", "c2"]),
-            ("SELECT * FROM (VALUES ('a', 1), (NULL, 2), ('', 3)) v VISUALISE DRAW bar", ["a"]),
-            ("SELECT n, 1 FROM unnest(ARRAY[1234567, 9007199254740993]) n VISUALISE DRAW bar", ["1234567"]),
+            ("SELECT * FROM (VALUES ('a', 1), (NULL, 2), ('', 3)) v VISUALISE DRAW bar", ["", "a"]),
+            ("SELECT n, 1 FROM unnest(ARRAY[1, 9007199254740993]) n VISUALISE DRAW bar", ["1", "9007199254740993"]),
+            ("SELECT n, 1 FROM unnest(ARRAY[1234567, 9007199254740993.0]) n VISUALISE DRAW bar", ["1234567"]),
             ("SELECT timestamptz '2025-03-01 10:30Z', 1 VISUALISE DRAW bar", ["2025-03-01T10:30:00+00:00"]),
             ("SELECT * FROM (VALUES ('a', 5), ('b', -2)) v VISUALISE DRAW waterfall", ["a", "b"]),
             ("SELECT 'a' AS k, 5 AS v VISUALISE v AS x, k AS y DRAW bar", ["5"]),
