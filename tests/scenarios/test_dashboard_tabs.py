@@ -1,5 +1,6 @@
 """Tabs, folders and preferences, without a browser."""
 
+import json
 import re
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -7,6 +8,7 @@ from contextlib import closing
 from harness import ServerTest
 from reports import read_pages
 from test_dashboards import DashboardTest
+from test_dumps import restore_script, run_program
 
 TABS = """
 CREATE CHART one AS SELECT 1111 AS n;
@@ -77,6 +79,55 @@ class Preferences(ServerTest):
         self.assertRegex(ann.error(f"CALL sys.set_preference('more', {large})"), "^54000")
         ann.run(f"CALL sys.set_preference('0', NULL); CALL sys.set_preference('more', {large})")
         self.assertEqual(ann.run("SELECT count(*) FROM sys.preferences"), "19")
+
+    def connect(self, database, role):
+        return self.enterContext(closing(self.server.connect(database, role)))
+
+    def test_those_about_a_dropped_object_are_removed(self):
+        self.db.run("CREATE TABLE kept (n int); CREATE VIEW gone AS SELECT 1")
+        oids = [self.db.run(f"SELECT '{name}'::regclass::oid") for name in ("kept", "gone")]
+        self.db.run(";".join(f"CALL sys.set_preference('star@oid:{oid}', 'true')" for oid in oids))
+        self.db.run("DROP VIEW gone; CALL sys.set_preference('a', '1')")
+        self.assertEqual(self.db.run("SELECT name FROM sys.preferences"), f"a\nstar@oid:{oids[0]}")
+
+    def test_a_dump_has_those_that_its_role_may_read(self):
+        self.db.run("CREATE ROLE ann LOGIN; CREATE ROLE bo LOGIN; CREATE VIEW 订单 AS SELECT 1 AS n")
+        self.db.run("CREATE CHART 订单 AS SELECT 1 AS n; CALL sys.set_preference('a', '\"of the operator\"')")
+        self.db.run(f'ALTER DATABASE "{self.tenant}" OWNER TO bo')
+        read_oids = "SELECT '订单'::regclass::oid::int8, chart_id::int8 FROM sys.charts"
+        ann, before = self.connect(self.tenant, "ann"), self.db.run(read_oids).split("|")
+        ann.raw.execute("CALL sys.set_preference('a:b', %s)", [r"""["of ann's 周报 \\ ;", 9007199254740993]"""])
+        ann.run(f"CALL sys.set_preference('view@oid:{before[0]}', '1')")
+        ann.run(f"CALL sys.set_preference('chart@oid:{before[1]}', '2')")
+        self.connect(self.tenant, "bo").run("CALL sys.set_preference('a', '\"of bo\"')")
+
+        scripts = {}
+        for role, expected in ("sightline", ["ann", "bo", "the"]), ("bo", ["ann", "bo"]), ("ann", ["ann"]):
+            scripts[role] = run_program(self.server, "pg_dump", f"--username={role}", self.tenant).stdout
+            self.assertEqual(sorted(re.findall(r'"of (ann|bo|the)\b', scripts[role])), expected)
+
+        copy = f"{self.tenant[-50:]}_copy"
+        self.db.run(f'CREATE DATABASE "{copy}"')
+        operator = self.connect(copy, "sightline")
+        operator.run("CREATE TABLE takes_an_oid (n int)")
+        self.assertEqual(restore_script(self.server, copy, scripts["sightline"]), "")
+        after = operator.run(read_oids).split("|")
+        self.assertNotEqual(after, before)
+        read = "SELECT name, value, updated_at FROM sys.preferences"
+        expected = re.sub(r"(?<=@oid:)\d+", lambda oid: after[before.index(oid[0])], ann.run(read))
+        self.assertEqual(self.connect(copy, "ann").run(read), expected)
+        self.assertEqual(operator.run(read), self.db.run(read))
+
+    def test_a_role_cannot_restore_those_of_another(self):
+        self.db.run("CREATE ROLE ann LOGIN; CREATE ROLE bo LOGIN")
+        self.db.run(f'ALTER DATABASE "{self.tenant}" OWNER TO bo')
+        people = {role: self.connect(self.tenant, role) for role in ("ann", "bo", "sightline")}
+        for writer in "ann", "bo":
+            entries = [{"role": role, "user": "", "name": writer, "value": "1", "updated_us": 0} for role in people]
+            people[writer].run(f"CALL sys.restore_preferences('{json.dumps(entries)}')")
+        names = [db.run("SELECT name FROM sys.preferences") for db in people.values()]
+        self.assertEqual(names, ["ann\nbo", "bo", ""])
+        self.assertRegex(self.db.error("CALL sys.restore_preferences('[1]')"), "^22023")
 
     def test_the_last_write_wins(self):
         def write(first):

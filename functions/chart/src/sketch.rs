@@ -26,7 +26,7 @@ const ROWS_MAX: usize = 128 * 1024;
 const TABLE_ROWS: usize = 500;
 /// Beyond these a number could not be added up, and a time is in no calendar.
 pub(crate) const AMOUNT_MAX: f64 = 1e300;
-pub(crate) const TIME_US_MAX: f64 = 2.5e17;
+pub(crate) const TIME_US_MAX: f64 = 3e17;
 
 /// A value for each channel. NaN is NULL; a category is its number.
 #[derive(Clone, Copy, Debug)]

@@ -13,7 +13,7 @@ export interface Visit extends QualifiedName {
 }
 
 const VISITS_MAX = 30;
-const FAVOURITE = "console.favourite.";
+const FAVOURITE = "console.favourite@oid:";
 
 function identify({ kind, schema, name }: Visit): string {
   return JSON.stringify([kind, schema, name]);

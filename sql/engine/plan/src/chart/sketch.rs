@@ -112,7 +112,7 @@ fn numbers(array: &ArrayRef) -> Result<Vec<f64>> {
         DataType::Int32 => each::<Int32Type>(array, f64::from),
         DataType::Date32 => each::<Date32Type>(array, |days| f64::from(days) * DAY_US),
         DataType::Timestamp(_, zone) => {
-            each::<TimestampMicrosecondType>(&cast(array, &DataType::Timestamp(MICROS, zone.clone()))?, |us| us as f64)
+            each::<TimestampMicrosecondType>(&cast(array, &DataType::Timestamp(MICROS, zone.clone()))?, round_down)
         }
         DataType::Duration(_) => {
             each::<DurationMicrosecondType>(&cast(array, &DataType::Duration(MICROS))?, |us| us as f64 / 1e6)
@@ -122,6 +122,12 @@ fn numbers(array: &ArrayRef) -> Result<Vec<f64>> {
         }),
         _ => each::<Float64Type>(&cast_array(array, &DataType::Float64)?, |number| number),
     })
+}
+
+/// Far from 1970 a double skips microseconds, and the nearest one to `9999-12-31 23:59:59.999999` is in the next year.
+fn round_down(us: i64) -> f64 {
+    let nearest = us as f64;
+    if nearest as i64 > us { nearest.next_down() } else { nearest }
 }
 
 fn each<T: ArrowPrimitiveType>(array: &ArrayRef, mut number: impl FnMut(T::Native) -> f64) -> Vec<f64> {

@@ -1,4 +1,4 @@
-//! `CALL sys.set_preference(name, value)`.
+//! `CALL sys.set_preference(name, value)`, and `CALL sys.restore_preferences(entries)` of dumps.
 
 use std::sync::Arc;
 
@@ -46,7 +46,28 @@ impl FeatureStatement for SetPreference {
     }
 }
 
+#[derive(Clone, Debug)]
+pub struct RestorePreferences {
+    /// JSON.
+    pub entries: String,
+}
+
+impl FeatureStatement for RestorePreferences {
+    fn command(&self) -> &'static str {
+        "CALL"
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::None
+    }
+}
+
 pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
+    if parse_opening(p, "RESTORE_PREFERENCES")? {
+        let entries = p.parse_literal_string()?;
+        p.expect_token(&Token::RParen)?;
+        return Ok(Some(Arc::new(RestorePreferences { entries })));
+    }
     if !parse_opening(p, "SET_PREFERENCE")? {
         return Ok(None);
     }

@@ -1,6 +1,12 @@
 //! What one person stores for themselves, such as the console's favourites: `CALL sys.set_preference` and `sys.preferences`.
 //!
-//! Each is a record named `preference:role:user:name`, where the user is empty unless the role is shared.
+//! Each is a record named `preference:role:user:name`, where the user is empty unless the role is shared. A name that
+//! ends in `@oid:N` is about that object: it follows the object through a dump, and goes with the person's next change once the
+//! object is dropped.
+
+mod dump;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::array::RecordBatch;
 use serde::{Deserialize, Serialize};
@@ -14,6 +20,7 @@ use sightline_session::answer::Answer;
 use sightline_session::hooks::FeatureStatements;
 use sightline_session::session::Session;
 use sightline_session::statement::done;
+use sightline_storage::catalog::TenantCatalog;
 use sightline_storage::catalog::level::DELIVERIES_LEVEL;
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind, Records};
@@ -21,11 +28,12 @@ use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::preference::SetPreference;
 use sightline_types::codec::json;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::{ObjectId, RoleId};
+use sightline_types::ids::{ObjectId, RoleId, TableId, ViewId};
 
 use crate::realm::Realm;
 
 const PREFIX: &str = "preference:";
+const OBJECT_MARK: &str = "@oid:";
 const NAME_CHARS_MAX: usize = 200;
 const VALUE_BYTES_MAX: usize = 64 << 10;
 /// The most entries and bytes. Records are held in memory.
@@ -36,6 +44,9 @@ const SHAPE: &str = "15925\tsys\tpreferences\tv
     name:text               The name that `sys.set_preference` was given.
     value:jsonb             Its value.
     updated_at:timestamptz  When it was last set.";
+
+/// The new values of records by their names. None removes one.
+type Changes = BTreeMap<String, Option<Vec<u8>>>;
 
 #[derive(Serialize, Deserialize)]
 struct Preference {
@@ -52,6 +63,7 @@ pub(crate) fn register(registry: &mut Registry) {
         run: |session, statement| Box::pin(async move { set_preference(session, statement) }),
         columns: |_| None,
     });
+    dump::register(registry);
 }
 
 fn make_key(name: String) -> RecordKey {
@@ -61,7 +73,11 @@ fn make_key(name: String) -> RecordKey {
 /// The role that logged in counts, so that neither SET ROLE nor a function of another owner shows somebody else's.
 fn make_own_prefix(ctx: &QueryContext) -> String {
     let user = find_user_id(&ctx.snapshot.catalog, ctx.login()).unwrap_or_default();
-    format!("{PREFIX}{}:{user}:", ctx.limits.0.info.role.0)
+    make_prefix(ctx.limits.0.info.role, &user)
+}
+
+fn make_prefix(role: RoleId, user: &str) -> String {
+    format!("{PREFIX}{}:{user}:", role.0)
 }
 
 fn build_rows(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
@@ -76,11 +92,58 @@ fn refuse(message: String) -> Error {
     Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message)
 }
 
-/// Whether the records with a prefix stay within the limits once `key` has this many bytes.
-fn has_room(records: &Records, prefix: String, key: &RecordKey, bytes: usize, max: (usize, usize)) -> bool {
-    let others = records.list_prefixed(make_key(prefix)).filter(|(other, _)| *other != key);
-    let (count, bytes) = others.fold((1, bytes), |(count, bytes), (_, record)| (count + 1, bytes + record.value.len()));
-    count <= max.0 && bytes <= max.1
+/// Splits a name that ends in the OID of an object into its start and that OID.
+fn split_object(name: &str) -> Option<(&str, u32)> {
+    let (start, oid) = name.rsplit_once(OBJECT_MARK)?;
+    Some((start, oid.parse().ok()?))
+}
+
+fn exists(catalog: &TenantCatalog, oid: u32) -> bool {
+    catalog.object(ObjectId(oid)).is_some()
+        || catalog.table(TableId(oid)).is_some()
+        || catalog.view(ViewId(oid)).is_some()
+}
+
+/// # Errors
+/// 22023, 54000.
+fn check_name(name: &str) -> Result<()> {
+    if name.is_empty() {
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "a preference needs a name"));
+    }
+    if name.chars().count() > NAME_CHARS_MAX {
+        return Err(refuse(format!("the name of a preference can have at most {NAME_CHARS_MAX} characters")));
+    }
+    Ok(())
+}
+
+/// Checks that the records with a prefix stay within the limits after the changes.
+fn check_room(records: &Records, prefix: &str, changes: &Changes, owner: &str, max: (usize, usize)) -> Result<()> {
+    let kept = records.list_prefixed(make_key(prefix.to_string())).filter(|(key, _)| !changes.contains_key(&key.name));
+    let changed = changes.range(prefix.to_string()..).take_while(|(name, _)| name.starts_with(prefix));
+    let sizes =
+        kept.map(|(_, record)| record.value.len()).chain(changed.filter_map(|(_, new)| Some(new.as_ref()?.len())));
+    let (count, bytes) = sizes.fold((0, 0), |(count, bytes), size| (count + 1, bytes + size));
+    if count > max.0 || bytes > max.1 {
+        let message = format!("a {owner} can have at most {} preferences, of {} MiB in all", max.0, max.1 >> 20);
+        return Err(refuse(message).hint("Remove some by setting them to NULL."));
+    }
+    Ok(())
+}
+
+/// Applies changes to the preferences of the people with these prefixes.
+fn store(session: &mut Session, ctx: &QueryContext, people: &BTreeSet<String>, changes: Changes) -> Result<()> {
+    ctx.meta.require_level(DELIVERIES_LEVEL)?;
+    let records = &ctx.snapshot.records;
+    if changes.values().any(Option::is_some) {
+        people.iter().try_for_each(|prefix| check_room(records, prefix, &changes, "person", PERSON_MAX))?;
+        check_room(records, PREFIX, &changes, "database", TENANT_MAX)?;
+    }
+    let ops = changes.into_iter().map(|(name, new)| Op::PutRecord(records.change(make_key(name), new.map(Into::into))));
+    session.apply(authorize(&ctx.identity, Action::OwnSession)?, ops.collect())
+}
+
+fn encode_preference(value: &str, updated_us: i64) -> Result<Vec<u8>> {
+    Ok(encode_value(&Preference { value: json::normalize(value)?, updated_us }).into())
 }
 
 fn set_preference(session: &mut Session, statement: &dyn FeatureStatement) -> Result<Answer> {
@@ -88,27 +151,17 @@ fn set_preference(session: &mut Session, statement: &dyn FeatureStatement) -> Re
     session.writable()?;
     // With the records that the transaction has written so far.
     let ctx = session.context()?;
-    ctx.meta.require_level(DELIVERIES_LEVEL)?;
-    let Some(name) = call.name().filter(|name| !name.is_empty()) else {
-        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "a preference needs a name"));
-    };
-    if name.chars().count() > NAME_CHARS_MAX {
-        return Err(refuse(format!("the name of a preference can have at most {NAME_CHARS_MAX} characters")));
-    }
+    let (name, prefix) = (call.name().unwrap_or_default(), make_own_prefix(&ctx));
+    check_name(name)?;
     if call.value().is_some_and(|value| value.len() > VALUE_BYTES_MAX) {
         return Err(refuse(format!("a preference can have at most {} KiB", VALUE_BYTES_MAX >> 10)));
     }
-    let (records, prefix) = (&ctx.snapshot.records, make_own_prefix(&ctx));
-    let key = make_key(format!("{prefix}{name}"));
-    let value = call.value().map(json::normalize).transpose()?;
-    let value = value.map(|value| encode_value(&Preference { value, updated_us: ctx.now_us }));
-    for (owner, prefix, max) in [("person", prefix, PERSON_MAX), ("database", PREFIX.to_string(), TENANT_MAX)] {
-        if value.as_ref().is_some_and(|value| !has_room(records, prefix, &key, value.len(), max)) {
-            let message = format!("a {owner} can have at most {} preferences, of {} MiB in all", max.0, max.1 >> 20);
-            return Err(refuse(message).hint("Remove some by setting them to NULL."));
-        }
-    }
-    session.apply(authorize(&ctx.identity, Action::OwnSession)?, vec![Op::PutRecord(records.change(key, value))])?;
+    let own = ctx.snapshot.records.list_prefixed(make_key(prefix.clone())).map(|(key, _)| &key.name);
+    let stale = own.filter(|name| split_object(name).is_some_and(|(_, oid)| !exists(&ctx.snapshot.catalog, oid)));
+    let mut changes: Changes = stale.map(|name| (name.clone(), None)).collect();
+    let value = call.value().map(|value| encode_preference(value, ctx.now_us)).transpose()?;
+    changes.insert(format!("{prefix}{name}"), value);
+    store(session, &ctx, &BTreeSet::from([prefix]), changes)?;
     Ok(done("CALL"))
 }
 
