@@ -24,7 +24,8 @@ class Deliveries(ClusterTest):
         cluster.create_tenant("shop")
         cluster.run_once(
             f"""{SALES}
-            CREATE DASHBOARD review WITH (folder = '周报') AS TAB 'One' (ROW (TEXT 'Notes')), TAB '明细' (ROW (amounts));
+            CREATE DASHBOARD review WITH (folder = '周报')
+            AS TAB 'One' (ROW (TEXT 'Notes')), TAB '明细' (ROW (amounts));
             CREATE CHANNEL mail TYPE email WITH (host = '127.0.0.1', port = {receiver.port}, tls = 'none',
                 sender = 'db@shop.example', delivery_domains = 'a.test');
             GRANT SELECT ON DASHBOARD review TO ann; GRANT USAGE ON CHANNEL mail TO ann""",
@@ -38,10 +39,12 @@ class Deliveries(ClusterTest):
         def check(tenant):
             state = wait_until(lambda: run_as_ann(STATE, tenant), "the state")
             self.assertEqual(state, "{One,明细}|周报|{7}|{ann@a.test}")
-            self.assertEqual(run_as_ann(f"SELECT wait_run({run_as_ann('EXECUTE DELIVERY mine', tenant)})", tenant), "succeeded")
+            run = run_as_ann("EXECUTE DELIVERY mine", tenant)
+            self.assertEqual(run_as_ann(f"SELECT wait_run({run})", tenant), "succeeded")
             [(_, raw)] = wait_until(lambda: list(receiver.mails), "the mail")
             (pdf,) = email.message_from_bytes(raw, policy=email.policy.default).iter_attachments()
-            self.assertEqual(sorted(re.findall(r"(?:杭州|Austin) +([\d,]+)", read_pages(pdf.get_content())[1])), ["11", "220"])
+            amounts = re.findall(r"(?:杭州|Austin) +([\d,]+)", read_pages(pdf.get_content())[1])
+            self.assertEqual(sorted(amounts), ["11", "220"])
             # A mail whose sending is not yet recorded would be sent again after a kill.
             unsent = "SELECT count(*) FROM sys.notifications WHERE status <> 'delivered'"
             wait_until(lambda: cluster.run(unsent, tenant) == "0", "the record of the mail")

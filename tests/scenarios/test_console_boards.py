@@ -124,11 +124,14 @@ class Boards(ConsoleTest):
         self.expect_count(page, "true")
 
         page = self.open_board(p_state='[null, "Utah"]')
-        expect(find_filter(page, "State")).to_have_text("(Unknown) +1")
+        expect(find_filter(page, "State")).to_have_text("(null) +1")
         self.expect_count(page, "state IS NULL OR state = 'Utah'")
         open_filter(page, "State").get_by_role("button", name="Clear").click()
         self.expect_count(page, "true")
         self.assertEqual(read_address(page), {})
+        page = self.open_board()
+        open_filter(page, "State").get_by_label("(null)").check()
+        self.expect_count(page, "state IS NULL")
 
     def test_the_server_searches_a_long_list(self):
         page = self.open_link("'trips', free => '{p_driver}'")

@@ -122,6 +122,18 @@ class Subscribing(ConsoleTest):
         click(page, "Unsubscribe")
         wait_for(lambda: self.db.run("SELECT count(*) FROM sys.deliveries") == "0")
 
+    def test_a_phone_shows_how_to_leave_and_a_drill_is_not_kept(self):
+        self.db.run(f"""{SALES};
+            CREATE CHART city (p_one text) AS SELECT sum(amount) FROM sales WHERE city = p_one;
+            CREATE CHART cities AS SELECT city, sum(amount) FROM sales GROUP BY 1;
+            CREATE DASHBOARD drilled (p_city VALUES OF (sales.city))
+            AS ROW (cities ON CLICK REPLACE WITH city (p_one => x))""")
+        page = self.open('dashboards/public.drilled?p_city=Austin&drill.0=[["Austin"]]', width=390)
+        subscribe(page, "somebody.with.a.long.name+weekly@a.test")
+        self.assertEqual(self.db.run("SELECT options->>'filters' FROM sys.deliveries"), "p_city=Austin")
+        click(page, "Subscribe")
+        expect(page.get_by_role("button", name="Unsubscribe")).to_be_in_viewport(ratio=1)
+
     def test_an_owner_subscribes_another_role_to_a_report_and_an_alert(self):
         self.db.run(f"{SALES}; CREATE ALERT one MANUAL AS SELECT 1")
         page = self.open("reports")

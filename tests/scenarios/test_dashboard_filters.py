@@ -121,9 +121,10 @@ class ColumnFilters(ShopTest):
         self.assertEqual([panel["steps"][0]["partly"] for panel in panels], [["p_state"], []])
 
     def test_many_values_are_searched(self):
-        self.assertEqual(self.list_options(), [ODD, "Ohio", "Texas", "浙江"])
+        self.assertEqual(self.list_options(), [None, ODD, "Ohio", "Texas", "浙江"])
         self.db.run("INSERT INTO purchases (state) SELECT 'city ' || n FROM generate_series(1, 3000) n")
         self.assertEqual((len(self.list_options()), self.describe()["controls"][0]["complete"]), (1000, False))
+        self.assertIn(None, self.list_options())
         self.assertEqual(self.list_options(**{"search.p_state": "tEX"}), ["Texas"])
         self.assertEqual(self.list_options(**{"search.p_state": "' "}), [])
         self.db.run("""CREATE OR REPLACE DASHBOARD shop (p_shop VALUES OF (purchases.shop) OPTIONS (TABLE shops))

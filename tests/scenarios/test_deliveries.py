@@ -112,6 +112,30 @@ class Deliveries(ServerTest):
         self.assertEqual(self.receive(1)["ann@a.test"]["Subject"], "[OK] hot is resolved")
         self.assertEqual(self.db.run("SELECT count(*) FROM sys.notifications"), "3")
 
+    def test_a_filter_that_the_dashboard_has_lost_stops_the_delivery(self):
+        tabs = "TAB 'a' (ROW (TEXT 'Notes')), TAB 'b' (ROW (amounts))"
+        self.db.run(f"CREATE OR REPLACE DASHBOARD ops (p_city VALUES OF (sales.city)) AS {tabs}")
+        self.ann.run("""CREATE DELIVERY mine OF DASHBOARD ops VIA mail TO 'ann@a.test' MANUAL
+                        WITH (filters = 'p_city=Austin&view.tab=b')""")
+        for definition, status, error in [
+            (f"AS {tabs}", "failed", 'dashboard "ops" has no parameter "p_city"'),
+            ("(p_city VALUES OF (sales.city)) AS ROW (amounts)", "failed", 'dashboard "ops" has no tab "b"'),
+            (f"(p_city VALUES OF (sales.city)) AS {tabs}", "succeeded", ""),
+        ]:
+            self.db.run(f"CREATE OR REPLACE DASHBOARD ops {definition}")
+            self.assertEqual(self.ann.run(f"SELECT wait_run({self.ann.run('EXECUTE DELIVERY mine')})"), status)
+            self.assertEqual(self.ann.run("SELECT last_error FROM sys.deliveries"), error)
+        self.assertIn("220", self.receive(1)["ann@a.test"].get_body("plain").get_content())
+
+    def test_the_files_are_in_the_subscribers_language(self):
+        self.db.run("ALTER DASHBOARD ops SET (title = '运营')")
+        for locale, word in ("en", "Generated"), ("zh-CN", "生成于"):
+            self.ann.run(f"""CREATE OR REPLACE DELIVERY mine OF DASHBOARD ops VIA mail TO 'ann@a.test' MANUAL
+                             WITH (locale = '{locale}')""")
+            self.ann.run("EXECUTE DELIVERY mine")
+            (pdf,) = self.receive(1)["ann@a.test"].iter_attachments()
+            self.assertIn(word, read_pages(pdf.get_content())[0])
+
     def test_a_chat_gets_a_link_and_no_rows(self):
         chat = HttpMock(lambda request: (200, '{"errcode":0}'))
         self.addCleanup(chat.close)
@@ -138,6 +162,8 @@ class Deliveries(ServerTest):
             ("OF DASHBOARD ops VIA mail TO 'ann@a.test' CRON '0,1 8 * * *'", "42P17"),
             ("OF DASHBOARD ops VIA mail TO 'ann@a.test' MANUAL WITH (format = 'csv')", "42P17"),
             ("OF DASHBOARD ops VIA mail TO 'ann@a.test' MANUAL WITH (filters = 'p_town=x')", "22023"),
+            ("OF DASHBOARD ops VIA mail TO 'ann@a.test' MANUAL WITH (filters = 'view.tab=x')", "22023"),
+            ("OF DASHBOARD ops VIA mail TO 'ann@a.test' MANUAL WITH (filters = 'drill.0=[]')", "22023"),
         ]:
             self.assertEqual(self.ann.error(f"CREATE DELIVERY d {clauses}")[:5], code, clauses)
 

@@ -49,7 +49,7 @@ export function writeList(list) {
  */
 export function findLabel(control, value) {
   const label = control.options?.find(([own]) => own === value)?.[1] ?? value;
-  return label === null ? word("(Unknown)", "（未知）") : label || word("(Empty)", "（空）");
+  return label === null ? word("(null)", "（空）") : label || word("(empty)", "（空文本）");
 }
 
 /**

@@ -520,7 +520,9 @@ pub async fn record_delivery(
 async fn illustrate(database: &Arc<Database>, delivery: &mut Delivery) {
     let Some(mut figure) = delivery.figure.take() else { return };
     let chinese = language(delivery.channel.object.option("locale").unwrap_or_default()) == "zh";
-    figure.arguments.splice(..0, chinese.then(|| ("locale".to_string(), "zh".to_string())));
+    if chinese && figure.arguments.iter().all(|(name, _)| name != "locale") {
+        figure.arguments.insert(0, ("locale".to_string(), "zh".to_string()));
+    }
     match draw_attachment(database, delivery.tenant, figure).await {
         Ok(chart) => delivery.message.chart = Some(chart),
         Err(error) => {

@@ -4,6 +4,7 @@
 //! with the [claims](sightline_context::user) of a provider's user. That of a dashboard or report is a job whose run queues one
 //! notification. That of an alert has no runs: the alert's evaluation asks for its [subscribers](list_subscribers).
 
+mod filters;
 pub(crate) mod kind;
 pub mod leave;
 mod run;
@@ -63,10 +64,11 @@ impl Subscriber {
     /// Checks what may have changed since CREATE.
     ///
     /// # Errors
-    /// 42501, 28000.
+    /// 42501, 28000, 22023.
     fn authorize_sending(&self, ctx: &QueryContext) -> Result<Allowed> {
         load_login(&ctx.snapshot, &self.delivery.def, ctx.now_us)?;
-        self.authorize_owner(ctx)
+        let allowed = self.authorize_owner(ctx)?;
+        self.check_filters(ctx).map(|()| allowed)
     }
 
     /// Whether the owner may see the target, and the channel accepts the address.

@@ -55,7 +55,7 @@ function DeliveryList({ kind, name }: Target): JSX.Element {
     <>
       {rows.length > 0 && (
         <DataTable label={t.title} rows={rows} columns={[
-          { title: t.address, render: (row) => <>{row.address ?? row.channel}{row.error && <Notice tone="warning">{row.error}</Notice>}</> },
+          { title: t.address, render: (row) => <div class="wrap">{row.address ?? row.channel}{row.error && <Notice tone="warning">{row.error}</Notice>}</div> },
           { title: t.when, isOptional: true, render: (row) => (kind === "alert" ? t.onAlert : describeTrigger(row.trigger)) },
           { title: t.subscriber, isOptional: true, render: (row) => row.owner },
           { title: "", render: renderActions },

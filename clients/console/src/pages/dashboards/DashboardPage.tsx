@@ -2,7 +2,7 @@
 
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { TAB_ARGUMENT } from "../../../../../server/api/src/dashboard/address.js";
+import { TAB_ARGUMENT, removeDrills } from "../../../../../server/api/src/dashboard/address.js";
 import { Board, fetchDescription } from "../../../../../server/api/src/dashboard/board.js";
 import { createConnectionError } from "../../api/error.ts";
 import { useAction, useLoad } from "../../api/hooks.ts";
@@ -75,7 +75,7 @@ export function DashboardPage({ name }: { name: QualifiedName }): JSX.Element {
   const actions = dashboard && (
     <>
       {dashboard.isOwner && isOverview && <Button icon="filter" onClick={() => setAddingFilter(true)}>{t.addFilter}</Button>}
-      <SubscribeButton kind="dashboard" name={name} filters={String(readFilters())} />
+      <SubscribeButton kind="dashboard" name={name} filters={String(removeDrills(readFilters()))} />
       <Button icon="share" onClick={() => setSharing(true)}>{t.share}</Button>
       {dashboard.isOwner && <Button icon="edit" href={buildTabHref(name, "edit")}>{common.edit}</Button>}
     </>

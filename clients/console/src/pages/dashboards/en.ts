@@ -39,7 +39,7 @@ export const en = {
   filters: "Filters", addFilter: "Add filter", filter: "Filter", pickColumn: "Choose a column to filter by",
   noColumns: "No column is left to filter by", otherParameter: "Another parameter…", filterAdded: (label: string) => `Added the filter “${label}”`,
   kinds: { text: "List of values", number: "Range of numbers", time: "Range of dates" },
-  columnOf: (relation: string) => `Column of ${relation}`, notFiltered: "Not filtered", unknown: "(unknown)", betweenDates: "Between dates",
+  columnOf: (relation: string) => `Column of ${relation}`, notFiltered: "Not filtered", unknown: "(null)", betweenDates: "Between dates",
   unboundFilter: (filter: string) => `“${filter}” reaches no chart. Choose other columns for it, or remove it.`,
   parameter: "Parameter", label: "Label", defaultValue: "Default", defaultHint: "An SQL expression. NULL means all.",
   options: "Choices", optionsHint: "A query that returns the values, and optionally their labels.",

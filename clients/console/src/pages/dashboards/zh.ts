@@ -40,7 +40,7 @@ export const zh: typeof en = {
   filters: "筛选条件", addFilter: "添加筛选条件", filter: "筛选条件", pickColumn: "选择要筛选的列",
   noColumns: "没有其他可筛选的列", otherParameter: "其他参数…", filterAdded: (label) => `已添加筛选条件“${label}”`,
   kinds: { text: "值列表", number: "数值范围", time: "日期范围" },
-  columnOf: (relation) => `${relation} 的列`, notFiltered: "不筛选", unknown: "（未知）", betweenDates: "指定日期",
+  columnOf: (relation) => `${relation} 的列`, notFiltered: "不筛选", unknown: "（空）", betweenDates: "指定日期",
   unboundFilter: (filter) => `“${filter}”不作用于任何图表。请为它选择其他列，或将其移除。`,
   parameter: "参数", label: "显示名称", defaultValue: "默认值", defaultHint: "SQL 表达式，NULL 表示全部。",
   options: "可选项", optionsHint: "返回可选值的查询，第二列可作为显示名称。",

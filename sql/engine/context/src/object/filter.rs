@@ -209,7 +209,7 @@ impl ColumnFilter<'_> {
         let narrowing = parse_conditions(filters, fixed)?;
         let write_select = |own: &BoundColumn<'_>| {
             let column = quote_ident(&own.name.column);
-            let mut conditions = vec![format!("{column} IS NOT NULL")];
+            let mut conditions = vec!["true".to_string()];
             if !search.is_empty() {
                 conditions.push(format!("strpos(lower({column}::text), lower({})) > 0", literal(search)));
             }
@@ -223,7 +223,8 @@ impl ColumnFilter<'_> {
         };
         let selects = Vec::from_iter(self.columns.iter().filter_map(write_select)).join(" UNION ");
         // The outer query has no ORDER BY, so the page sorts the values in its own language.
-        Ok((!selects.is_empty()).then(|| format!("SELECT * FROM ({selects} ORDER BY 1 LIMIT {limit}) choices")))
+        Ok((!selects.is_empty())
+            .then(|| format!("SELECT * FROM ({selects} ORDER BY 1 NULLS FIRST LIMIT {limit}) choices")))
     }
 }
 

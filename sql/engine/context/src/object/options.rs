@@ -214,7 +214,8 @@ fn check(key: &str, takes: Takes, value: &OptionValue) -> Result<()> {
         Takes::Folder => {
             let is_name = |name: &str| !name.is_empty() && name.trim() == name;
             let is_path = text.split('/').all(is_name) && text.chars().count() <= FOLDER_CHARS_MAX;
-            (is_path, format!("a path of at most {FOLDER_CHARS_MAX} characters, such as 'Sales/Weekly'"))
+            let rule = "with no empty name, and no space around a name";
+            (is_path, format!("a path such as 'Sales/Weekly', of at most {FOLDER_CHARS_MAX} characters, {rule}"))
         }
         Takes::OneOf(words) => {
             (words.iter().any(|w| w.eq_ignore_ascii_case(text)), format!("one of {}", words.join(", ")))

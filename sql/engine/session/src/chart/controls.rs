@@ -103,9 +103,9 @@ impl Session {
                 control["ordered"] = query.order_by.is_some().into();
                 match self.read_as_owner(board, sql, &query, &search.to_lowercase()).await {
                     Ok((mut rows, is_complete)) => {
-                        rows.retain(|row| {
-                            row.first().is_some_and(|value| value.as_ref().is_some_and(|v| !v.is_empty()))
-                        });
+                        // Only the list of a column filter can tell NULL and '' from "all".
+                        let has_text = |row: &TextRow| matches!(row.first(), Some(Some(value)) if !value.is_empty());
+                        rows.retain(|row| parameter.options.is_none() || has_text(row));
                         if query.order_by.is_none() {
                             rows.sort();
                         }

@@ -8,7 +8,6 @@ use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::history;
 use sightline_context::database::Database;
 use sightline_context::object::Object;
-use sightline_context::object::filter::parse_conditions;
 use sightline_context::object::options::{Omitted, OptionSpec, Takes};
 use sightline_context::query::QueryContext;
 use sightline_context::user::record_login;
@@ -17,7 +16,6 @@ use sightline_lifecycle::erasure::PersonalData;
 use sightline_lifecycle::kind::{Change, KindSpec, ObjectHandler, RestorePause};
 use sightline_lifecycle::trigger::Times;
 use sightline_lifecycle::work::{Work, Worked};
-use sightline_session::chart::is_reserved;
 use sightline_session::session::Session;
 use sightline_session::statement::names::schema_by_id;
 use sightline_storage::catalog::level::DELIVERIES_LEVEL;
@@ -27,7 +25,7 @@ use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 
-use super::run::{list_filters, run_delivery};
+use super::run::run_delivery;
 use super::{DOMAINS, Subscriber};
 use crate::address::find_public_url;
 use crate::channel::check_recipients;
@@ -116,7 +114,7 @@ impl ObjectHandler for DeliveryHandler {
         }
         let subscriber = Subscriber::load(&ctx.snapshot.catalog, delivery)?;
         check_channel(&ctx, &subscriber)?;
-        check_filters(&ctx, &subscriber)?;
+        subscriber.check_filters(&ctx)?;
         subscriber.authorize_owner(&ctx)?;
         if subscriber.address().is_some() && find_public_url(&ctx.database).is_none() {
             let warning = Notice::warning(SqlState::new("01000"), "messages cannot have an unsubscribe link");
@@ -214,19 +212,4 @@ fn check_channel(ctx: &QueryContext, subscriber: &Subscriber) -> Result<()> {
         return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
     }
     Ok(())
-}
-
-fn check_filters(ctx: &QueryContext, subscriber: &Subscriber) -> Result<()> {
-    let (target, filters) = (&subscriber.target, list_filters(&subscriber.delivery));
-    let mut known = Vec::from_iter(target.parameters().iter().map(|parameter| parameter.name.clone()));
-    for oid in target.def.named.iter().filter(|_| target.def.kind == ObjectKind::Dashboard) {
-        known.extend(Object::by_oid(&ctx.snapshot.catalog, *oid)?.parameters().iter().map(|own| own.name.clone()));
-    }
-    if let Some((name, _)) =
-        filters.iter().find(|(name, _)| !known.contains(name) && !is_reserved(name) && name != "block")
-    {
-        let message = format!("{} \"{}\" has no parameter \"{name}\"", target.def.kind.noun(), target.def.name);
-        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
-    }
-    parse_conditions(&target.list_column_filters(ctx)?, &filters).map(drop)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sightline_context::database::Database;
 use sightline_context::object::Object;
 use sightline_lifecycle::work::{Attempt, Work, Worked};
-use sightline_session::chart::{Request, full_name};
+use sightline_session::chart::full_name;
 use sightline_session::session::Session;
 use sightline_syntax::parser::object::written;
 use sightline_types::error::Result;
@@ -18,11 +18,6 @@ use crate::attachment::Figure;
 use crate::links;
 use crate::outbox::files::MailOrder;
 use crate::outbox::{Notification, Outbox};
-
-/// The option `filters`, which is written as the query of an address.
-pub(super) fn list_filters(delivery: &Object) -> Vec<(String, String)> {
-    Request::parse(ObjectKind::Dashboard, &format!("?{}", delivery.option("filters").unwrap_or_default())).arguments
-}
 
 impl Subscriber {
     /// Whether the message holds the dashboard or report itself, and not only a link to it.
@@ -40,7 +35,8 @@ pub(super) async fn run_delivery(database: &Arc<Database>, work: &Work) -> Resul
 async fn queue_message(session: &mut Session, delivery: &Object) -> Result<()> {
     let ctx = session.write_context()?;
     let subscriber = Subscriber::load(&ctx.snapshot.catalog, delivery)?;
-    let (allowed, target, filters) = (subscriber.authorize_sending(&ctx)?, &subscriber.target, list_filters(delivery));
+    let (allowed, target, filters) =
+        (subscriber.authorize_sending(&ctx)?, &subscriber.target, subscriber.list_filters());
     let read_option = |key: &str| delivery.option(key).map(str::to_string);
     let now_us = ctx.database.engine.clock().now_us();
     let mut notification = Notification {
@@ -57,8 +53,9 @@ async fn queue_message(session: &mut Session, delivery: &Object) -> Result<()> {
         ..Notification::due(now_us, 0)
     };
     // "Today" is the subscriber's.
-    let arguments =
-        Vec::from_iter([("timezone".to_string(), delivery.def.time_zone.clone())].into_iter().chain(filters));
+    let mut arguments = vec![("timezone".to_string(), delivery.def.time_zone.clone())];
+    arguments.extend(delivery.option("locale").map(|locale| ("locale".to_string(), locale[..2].to_ascii_lowercase())));
+    arguments.extend(filters);
     if subscriber.carries_file() && target.def.kind == ObjectKind::Dashboard {
         notification.figure = Some(Figure { subject: subscriber.build_subject(&ctx, target.def.id.0)?, arguments });
     } else if subscriber.carries_file() {
