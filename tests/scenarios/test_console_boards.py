@@ -242,8 +242,10 @@ class Boards(ConsoleTest):
         expect(rows.nth(48)).to_be_focused()
         self.assertEqual((top > 0, scroller.evaluate("element => element.scrollTop")), (True, top))
 
-        page.keyboard.press("Enter")
+        with page.expect_response(lambda response: "p_driver=driver+1103" in response.url and "table_" in response.url):
+            page.keyboard.press("Enter")
         expect(find_filter(page, "Driver")).to_have_text("driver 1103")
+        self.assertEqual(read_address(page)["view.offset.4"], "50")
         expect(panel.locator("tr[aria-current]")).to_contain_text("driver 1103")
         rows.nth(47).click()
         expect(find_filter(page, "Driver")).to_have_text("driver 1104")

@@ -358,7 +358,8 @@ export class Board {
   navigate(target) {
     let address = target;
     for (const panel of this.panels) {
-      if (!panel.table.options.size || String(this.writeRequest(panel, target)) === String(this.writeRequest(panel))) continue;
+      const [rows, oldRows] = [target, this.address].map((own) => panel.table.identifyRows(this.writeRequest(panel, own)));
+      if (!panel.table.options.size || rows === oldRows) continue;
       const isSameChart = this.followDrill(panel, target).step === this.followDrill(panel).step;
       address = writeTable(address, panel.number, isSameChart ? panel.table.carryOptions() : new Map());
     }

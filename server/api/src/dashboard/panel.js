@@ -118,6 +118,7 @@ export class Panel extends View {
       this.clear();
       this.renderTrail(state.trail);
     }
+    this.table.highlighted = state.click?.action === "SET" ? state.click.arguments.map(([name]) => name) : [];
     if (state.table) this.table.restore(state.table);
     this.skipped.textContent = state.skipped.length ? word(`Not filtered by ${state.skipped.join(", ")}`, `未按${state.skipped.join("、")}筛选`) : "";
     this.state = state;

@@ -37,10 +37,12 @@ export class Table {
   data = undefined;
   /** @type {Map<string, string | number>} The arguments that the viewer's choices add to a request. */
   options = new Map();
-  /** @type {string | undefined} The last request without these arguments and the width. None if the choices are meant for the next one. */
+  /** @type {string | undefined} The rows of the last request, without these arguments. None if the choices are meant for the next one. */
   filters = undefined;
-  /** The request whose rows are shown, without the width. */
+  /** Identifies the rows that are shown. */
   shown = "";
+  /** @type {string[]} The parameters that a click on a row sets. They highlight rows, and remove none. */
+  highlighted = [];
 
   /** @param {() => void} load */
   constructor(load) {
@@ -63,11 +65,21 @@ export class Table {
    * @param {URLSearchParams} request
    */
   extendRequest(request) {
-    const filters = omitWidth(request);
+    const filters = this.identifyRows(request);
     if (filters !== (this.filters ?? filters)) this.options = this.carryOptions();
     this.filters = filters;
     for (const [name, value] of this.options) request.set(name, String(value));
     return request;
+  }
+
+  /**
+   * A request without the arguments that leave its rows as they are.
+   * @param {URLSearchParams | string} request
+   */
+  identifyRows(request) {
+    const rest = new URLSearchParams(request);
+    for (const name of ["w", ...this.highlighted]) rest.delete(name);
+    return String(rest);
   }
 
   /** The choices that still apply to other rows. */
@@ -125,7 +137,7 @@ export class Table {
       this.renderFooter(data);
     }
     this.data = data;
-    const shown = omitWidth(new URLSearchParams(request));
+    const shown = this.identifyRows(request);
     if (shown !== this.shown) this.scroller.scrollTop = 0;
     this.shown = shown;
     // The rows of this page were deleted.
@@ -197,9 +209,4 @@ export class Table {
     next.focus({ preventScroll: true });
     next.scrollIntoView({ block: "nearest" });
   }
-}
-
-/** @param {URLSearchParams} request */
-function omitWidth(request) {
-  return String([...request].filter(([name]) => name !== "w"));
 }
