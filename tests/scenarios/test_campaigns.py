@@ -365,7 +365,7 @@ class Sending(CampaignTest):
         path = chinese["List-Unsubscribe"].strip("<>").removeprefix(PUBLIC_URL)
         consents = "SELECT id FROM customers WHERE NOT has_consent('customer', id, 'marketing')"
         status, page = self.server.http(path)
-        self.assertEqual((status, "退订" in page.decode(), self.db.run(consents)), (200, True, ""))
+        self.assertEqual((status, "<button>退订" in page.decode(), self.db.run(consents)), (200, True, ""))
         changed = path[:-9] + ("A" if path[-9] != "A" else "B") + path[-8:]
         for wrong in [changed, path.replace(self.tenant, "sightline"), path[:-4]]:
             self.assertEqual(self.server.http(wrong, "POST", b"")[0], 404)
@@ -373,6 +373,7 @@ class Sending(CampaignTest):
             headers = {"Origin": "https://mail.example"}
             self.assertEqual(self.server.http(path, "POST", b"List-Unsubscribe=One-Click", headers=headers)[0], 200)
         self.assertEqual(self.db.run(consents), "1")
+        self.assertIn("已退订", self.server.http(path)[1].decode())
         self.assertEqual(self.db.run("SELECT entity_key, source FROM sys.consents WHERE NOT granted"), "1|unsubscribe")
         self.db.run("EXECUTE CAMPAIGN c")
         self.finish(8)

@@ -107,6 +107,7 @@ class Subscribing(ConsoleTest):
 
     def test_a_viewer_subscribes_sends_and_leaves(self):
         self.db.run(f"{SALES}; ALTER ROLE ann PASSWORD 'secret'")
+        self.db.run("CREATE CHANNEL log TYPE log; GRANT USAGE ON CHANNEL log TO ann")
         self.db.run("ALTER ROLE sightline PASSWORD 'another'")
         self.addCleanup(self.db.run, "ALTER ROLE sightline PASSWORD NULL")
         page = self.open("dashboards/public.ops?p_city=Austin", login=("ann", "secret"))

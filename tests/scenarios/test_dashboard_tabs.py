@@ -46,7 +46,8 @@ class Tabs(DashboardTest):
         folders = [self.db.run(f"SELECT max(folder) FROM sys.{kind}") for kind in ("charts", "dashboards", "reports")]
         self.assertEqual(folders, ["b/c", "Sales/周报", "a"])
         for layout, code in [
-            ("TAB 'a' (ROW (one)), TAB 'a' (ROW (two))", "42601"),
+            ("TAB 'a' (ROW (one)), TAB 'a' (ROW (two))", '42601.*tab "a" specified more than once'),
+            ("TAB 'a' (ROW (one)), TAB 'b' (ROW (one)), TAB 'a ' (ROW (two))", '42601.*tab "a" specified'),
             ("TAB 'a' (ROW (one)), ROW (two)", "42601"),
             ("TAB 'a' ()", "42601"),
             ("TAB ' ' (ROW (one))", "42P17"),
@@ -87,7 +88,11 @@ class Preferences(ServerTest):
         self.db.run("CREATE TABLE kept (n int); CREATE VIEW gone AS SELECT 1")
         oids = [self.db.run(f"SELECT '{name}'::regclass::oid") for name in ("kept", "gone")]
         self.db.run(";".join(f"CALL sys.set_preference('star@oid:{oid}', 'true')" for oid in oids))
-        self.db.run("DROP VIEW gone; CALL sys.set_preference('a', '1')")
+        self.db.run("DROP VIEW gone; CREATE SEQUENCE numbers")
+        self.assertEqual(self.db.run("SELECT name FROM sys.preferences"), f"star@oid:{oids[0]}")
+        for oid in oids[1], self.db.run("SELECT 'numbers'::regclass::oid"):
+            self.assertRegex(self.db.error(f"CALL sys.set_preference('star@oid:{oid}', 'true')"), "^42704")
+        self.db.run(f"CALL sys.set_preference('star@oid:{oids[1]}', NULL); CALL sys.set_preference('a', '1')")
         self.assertEqual(self.db.run("SELECT name FROM sys.preferences"), f"a\nstar@oid:{oids[0]}")
 
     def test_a_dump_has_those_that_its_role_may_read(self):

@@ -34,7 +34,7 @@ class Deliveries(ServerTest):
 
     def setUp(self):
         super().setUp()
-        self.receiver = SmtpMock()
+        self.receiver = SmtpMock(replies={"gone@a.test": ["550 5.1.1 no such user"]})
         self.addCleanup(self.receiver.close)
         self.db.run(f"""{SALES}
             CREATE CHANNEL mail TYPE email WITH (host = '127.0.0.1', port = {self.receiver.port}, tls = 'none',
@@ -87,9 +87,10 @@ class Deliveries(ServerTest):
         path, count = link.removeprefix(PUBLIC_URL), "SELECT count(*) FROM sys.deliveries"
         refused = [path[:-2], path.replace(self.tenant, "sightline")]
         self.assertEqual([self.server.http(other, "POST", b"")[0] for other in refused], [404, 404])
-        self.assertEqual((self.server.http(path)[0], self.db.run(count)), (200, "1"))
+        self.assertEqual((b"<form" in self.server.http(path)[1], self.db.run(count)), (True, "1"))
         for _ in range(2):
             self.assertEqual((self.server.http(path, "POST", b"")[0], self.db.run(count)), (200, "0"))
+        self.assertIn(b"You are unsubscribed", self.server.http(path)[1])
 
     def test_an_alert_reaches_the_subscribers_who_may_see_it(self):
         self.db.run("""CREATE TABLE load (host text, cpu int); INSERT INTO load VALUES ('https://evil.example', 99);
@@ -126,6 +127,19 @@ class Deliveries(ServerTest):
             self.assertEqual(self.ann.run(f"SELECT wait_run({self.ann.run('EXECUTE DELIVERY mine')})"), status)
             self.assertEqual(self.ann.run("SELECT last_error FROM sys.deliveries"), error)
         self.assertIn("220", self.receive(1)["ann@a.test"].get_body("plain").get_content())
+
+    def test_what_fails_after_the_run_is_the_last_error(self):
+        def send(expected):
+            self.ann.run("EXECUTE DELIVERY mine")
+            wait_for(lambda: re.search(expected, self.ann.run("SELECT last_error FROM sys.deliveries")))
+
+        self.ann.run("CREATE DELIVERY mine OF DASHBOARD ops VIA mail TO 'gone@a.test' MANUAL")
+        send("no such user")
+        self.db.run("CREATE OR REPLACE CHART amounts AS SELECT city, 1 / (amount - 11) AS share FROM sales")
+        send("^the chart could not be drawn: .*division by zero")
+        self.db.run("DELETE FROM sales WHERE amount = 11")
+        send("^$")
+        self.assertEqual(self.ann.run("SELECT DISTINCT kind, event FROM sys.notifications"), "delivery|delivery")
 
     def test_the_files_are_in_the_subscribers_language(self):
         self.db.run("ALTER DASHBOARD ops SET (title = '运营')")

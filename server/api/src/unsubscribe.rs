@@ -39,6 +39,11 @@ enum Page {
     Unavailable,
 }
 
+/// Asking again is harmless, so it is also the answer when the state cannot be read.
+fn choose_first_page(has_left: Result<bool>) -> Page {
+    if has_left.unwrap_or(false) { Page::Done } else { Page::Question }
+}
+
 async fn serve_link(
     State(shared): State<Arc<Shared>>,
     Path((tenant, token)): Path<(String, String)>,
@@ -52,11 +57,10 @@ async fn serve_link(
         }
         let (database, _) = find_open(&shared)?;
         if let Some(link) = DeliveryLink::open(database, &tenant, &token) {
-            let is_confirmed = method == Method::POST;
-            return if is_confirmed {
+            return if method == Method::POST {
                 link.drop_delivery(database).await.map(|()| Page::Done)
             } else {
-                Ok(Page::Question)
+                Ok(choose_first_page(link.is_dropped(database).await))
             };
         }
         let subscription = Subscription::open(database, &tenant, &token)?;
@@ -64,7 +68,7 @@ async fn serve_link(
         if method == Method::POST {
             subscription.withdraw(database).await.map(|()| Page::Done)
         } else {
-            Ok(Page::Question)
+            Ok(choose_first_page(subscription.is_withdrawn(database).await))
         }
     })
     .await;

@@ -659,12 +659,25 @@ fn leading(text: &str) -> &str {
     text.split_whitespace().next().unwrap_or_default()
 }
 
+/// Starts a parser's message that is shown as it is.
+const EXPLAINED: &str = "explained: ";
+
+/// A syntax error at `token` that says more than where it is.
+fn explain_error(message: &str, token: &TokenWithSpan) -> ParserError {
+    ParserError::ParserError(format!("{EXPLAINED}{message}{}", token.span.start))
+}
+
 /// A parser's error in PostgreSQL's words.
 fn syntax_error(e: ParserError, parser: Parser, text: &str, offset: usize) -> Error {
     let message = match e {
         ParserError::RecursionLimitExceeded => return too_deep(),
         ParserError::TokenizerError(m) | ParserError::ParserError(m) => m,
     };
+    if let Some((explanation, _)) = message.strip_prefix(EXPLAINED).and_then(|rest| rest.rsplit_once(" at Line: "))
+        && let Some((line, column)) = location(&message)
+    {
+        return Error::new(SqlState::SYNTAX_ERROR, explanation).position(offset + char_position(text, line, column));
+    }
     let current = parser.get_current_index();
     let tokens = parser.into_tokens();
     let found = location(&message)

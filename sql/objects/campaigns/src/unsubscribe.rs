@@ -160,6 +160,30 @@ impl Subscription {
         self.link.is_chinese
     }
 
+    async fn is_consent_withdrawn(&self, ctx: &Arc<QueryContext>) -> Result<bool> {
+        let Link { key, purpose, .. } = &self.link;
+        let consents = read_consents(ctx, &self.entity, purpose, &HashSet::from([key.clone()])).await?;
+        Ok(consents.get(key) == Some(&false))
+    }
+
+    /// True also if the link names no address.
+    async fn is_address_suppressed(&self, ctx: &Arc<QueryContext>) -> Result<bool> {
+        let Some(digest) = &self.link.address else { return Ok(true) };
+        let standings = read_standings(ctx, &self.entity, &self.link.purpose, [digest].into_iter()).await?;
+        Ok(standings.get(digest).is_some_and(|standing| standing.unsubscribed_at.is_some()))
+    }
+
+    /// Whether [`Subscription::withdraw`] would change nothing.
+    ///
+    /// # Errors
+    /// Those of a query.
+    #[boxed]
+    pub async fn is_withdrawn(&self, database: &Arc<Database>) -> Result<bool> {
+        let mut session = Box::pin(open_session(database, self.tenant, &self.entity)).await?;
+        let ctx = session.context()?;
+        Ok(self.is_consent_withdrawn(&ctx).await? && self.is_address_suppressed(&ctx).await?)
+    }
+
     /// Withdraws the consent durably, also for the other rows with the address. Repeating it adds no entry.
     ///
     /// # Errors
@@ -168,20 +192,14 @@ impl Subscription {
     pub async fn withdraw(&self, database: &Arc<Database>) -> Result<()> {
         let Link { key, purpose, .. } = &self.link;
         let mut session = Box::pin(open_session(database, self.tenant, &self.entity)).await?;
-        let consents = read_consents(&session.context()?, &self.entity, purpose, &HashSet::from([key.clone()])).await?;
-        let is_new = consents.get(key) != Some(&false);
+        let is_new = !self.is_consent_withdrawn(&session.context()?).await?;
         if is_new {
             let entry = ConsentEntry { key: key.clone(), purpose: purpose.clone(), is_granted: false };
             Box::pin(append_consents(&mut session, &self.entity, &[entry], None)).await?;
         }
         let Some(digest) = self.link.address.clone() else { return Ok(()) };
         // The consent may have been withdrawn by SQL, or by a request that failed after its first commit.
-        if !is_new
-            && read_standings(&session.context()?, &self.entity, purpose, [&digest].into_iter())
-                .await?
-                .get(&digest)
-                .is_some_and(|standing| standing.unsubscribed_at.is_some())
-        {
+        if !is_new && self.is_address_suppressed(&session.context()?).await? {
             return Ok(());
         }
         let entry = Suppression { digest, purpose: Some(purpose.clone()), is_suppressed: true, source: UNSUBSCRIBE };

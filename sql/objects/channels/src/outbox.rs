@@ -45,6 +45,7 @@ use crate::secret::Endpoint;
 use crate::template::{Excerpt, Message, Wording, language};
 
 pub use self::addressee::Addressee;
+pub(crate) use self::addressee::load_sending_error;
 pub use self::direct::{address_channel, update_channel_status};
 pub use self::recipients::{Outcome, Recipients};
 pub use self::sample::Sample;
@@ -73,7 +74,7 @@ pub struct Notification {
     /// The OID and name of the alert, or of the channel for a test.
     pub object: u32,
     pub name: String,
-    /// None for a test, which has a message instead.
+    /// None for a test, a dashboard or a report, which has a message instead.
     pub event: Option<Event>,
     #[serde(default)]
     pub of_schedule: bool,
@@ -186,6 +187,8 @@ pub struct Delivery {
     tenant: TenantId,
     key: RecordKey,
     figure: Option<Figure>,
+    /// Why the message goes without its figure.
+    drawing_error: Option<String>,
     runs: Vec<String>,
 }
 
@@ -247,7 +250,7 @@ impl Notification {
     }
 
     pub(crate) fn event_name(&self) -> &'static str {
-        self.event.map_or("test", Event::name)
+        self.event.map_or(if self.addressee.is_some() { "delivery" } else { "test" }, Event::name)
     }
 
     pub(crate) fn kind(&self) -> &'static str {
@@ -375,14 +378,18 @@ impl<'a> Outbox<'a> {
         &mut self,
         mut notification: Notification,
         result: &Result<Option<u16>, Failure>,
-        recent: Option<RecentSends>,
+        delivery: Option<&Delivery>,
         database: &Database,
     ) -> Result<()> {
         let (now_us, tenant) = (database.engine.clock().now_us(), tenant_name(database, self.snapshot.tenant));
         let mut fared: ChannelStatus = state(self.snapshot, self.channel.def.id)?.unwrap_or_default();
-        fared.recent = recent.unwrap_or(fared.recent);
+        fared.recent = delivery.map_or(fared.recent, |delivery| delivery.recent.lock().clone());
         notification.error = result.as_ref().err().map(|failure| failure.error.clone());
         fared.last_error.clone_from(&notification.error);
+        if let Some(addressee) = &notification.addressee {
+            let error = notification.error.clone().or_else(|| delivery?.drawing_error.clone());
+            self.ops.extend(addressee.record_attempt(self.snapshot, error)?);
+        }
         match result {
             Ok(status) => {
                 (notification.provider_status, fared.last_ok_at) = (*status, Some(now_us));
@@ -508,8 +515,7 @@ pub async fn record_delivery(
         if let Some(retired) = &notification.retired {
             outbox.channel = retired.restore()?;
         }
-        let recent = delivery.recent.lock().clone();
-        outbox.attempted(notification, result, Some(recent), database)?;
+        outbox.attempted(notification, result, Some(delivery), database)?;
         if try_ops(database, Some(&delivery.tenure), &snapshot, outbox.finish()?).await? {
             return Ok(());
         }
@@ -529,6 +535,7 @@ async fn illustrate(database: &Arc<Database>, delivery: &mut Delivery) {
             warn!(tenant = tenant_name(database, delivery.tenant), id = delivery.message.id, %error, "a mail goes without its chart");
             let words = if chinese { "图表无法绘制：" } else { "The chart could not be drawn: " };
             delivery.message.text += &format!("\n\n{words}{}", error.message());
+            delivery.drawing_error = Some(format!("the chart could not be drawn: {}", error.message()));
         }
     }
 }
@@ -579,6 +586,7 @@ fn attempt_of(
                 recent: Mutex::default(),
                 wording,
                 figure: notification.figure,
+                drawing_error: None,
                 runs: notification.files,
                 files: Vec::new(),
                 tenure: tenure.clone(),

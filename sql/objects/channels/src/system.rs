@@ -109,8 +109,8 @@ const NOTIFICATIONS: &str = "15116\tsys\tnotifications\tv
     object_id:int8               The OID of that alert, schedule, delivery or channel.
     name:text                    Its name.
     group_key:jsonb              The labels of the alert's GROUP BY, as an object.
-    event:text                   `firing`, `escalated`, `deescalated`, `repeat`, `resolved`, `nodata`, `error`, or \
-                                 `test` for EXECUTE CHANNEL and for dashboards and reports.
+    event:text                   `firing`, `escalated`, `deescalated`, `repeat`, `resolved`, `nodata`, `error`, \
+                                 `delivery` for a dashboard or report, or `test` for EXECUTE CHANNEL.
     channel:text                 The channel that delivers it.
     status:text                  `queued`, `sending`, `retrying`, `delivered`, `failed`, `suppressed` or `superseded`.
     suppressed_by:text           `silence ID` or `alert NAME` if it was suppressed; otherwise NULL.

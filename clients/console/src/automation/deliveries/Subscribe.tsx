@@ -18,9 +18,10 @@ const t = defineMessages(en, zh);
 
 const ADDRESSED = ["email", "sms", "whatsapp", "wechat", "push"];
 const FORMATS = [["pdf", "PDF"], ["xlsx", "Excel"], ["csv", "CSV"]] as const;
-// Ending a subscription would leave the incident of an alert open at a webhook or at PagerDuty.
+// Ending a subscription would leave the incident of an alert open at a webhook or at PagerDuty. Without CREATE, a role needs listed domains.
 const CHANNELS = `
-SELECT schema_name AS schema, name, type FROM sys.channels WHERE $1 <> 'alert' OR type NOT IN ('webhook', 'pagerduty') ORDER BY type <> 'email', 1, 2`;
+SELECT schema_name AS schema, name, type FROM sys.channels
+WHERE ($1 <> 'alert' OR type NOT IN ('webhook', 'pagerduty')) AND ($2 OR options ? 'delivery_domains') ORDER BY type <> 'email', 1, 2`;
 const DELIVERIES = `
 SELECT schema_name AS schema, name, channel, address, trigger, owner, last_error AS error FROM sys.deliveries
 WHERE target_kind = $1 AND target_schema = $2 AND target = $3 ORDER BY owner, name`;
@@ -108,9 +109,10 @@ function DeliveryForm({ kind, name, filters, channels, onClose }: Target & { cha
 }
 
 function SubscribeDialog({ onClose, ...target }: Target & { onClose: () => void }): JSX.Element {
-  const channels = useQuery<Channel>(CHANNELS, [target.kind]);
+  const canCreate = getCaller().writableSchemas.length > 0;
+  const channels = useQuery<Channel>(CHANNELS, [target.kind, canCreate]);
   const [isCreating, setCreating] = useState(false);
-  const missing = getCaller().writableSchemas.length > 0
+  const missing = canCreate
     ? <div class="row"><Button icon="plus" onClick={() => setCreating(true)}>{t.newChannel}</Button></div>
     : <Notice tone="info">{t.noChannel}</Notice>;
   if (isCreating) return <ChannelDialog onClose={() => setCreating(false)} />;

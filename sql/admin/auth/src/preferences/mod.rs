@@ -1,8 +1,8 @@
 //! What one person stores for themselves, such as the console's favourites: `CALL sys.set_preference` and `sys.preferences`.
 //!
 //! Each is a record named `preference:role:user:name`, where the user is empty unless the role is shared. A name that
-//! ends in `@oid:N` is about that object: it follows the object through a dump, and goes with the person's next change once the
-//! object is dropped.
+//! ends in `@oid:N` is about that object, and follows it through a dump. Once the object is dropped, it is hidden, and the person's
+//! next change removes it.
 
 mod dump;
 
@@ -82,10 +82,13 @@ fn make_prefix(role: RoleId, user: &str) -> String {
 
 fn build_rows(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let prefix = make_own_prefix(ctx);
-    relation.of(ctx.snapshot.records.list_prefixed(make_key(prefix.clone())).map(|(key, record)| {
-        let Preference { value, updated_us } = decode_value(&record.value)?;
-        Ok(vec![key.name[prefix.len()..].to_string().into(), value.into(), updated_us.into()])
-    }))
+    let own = ctx.snapshot.records.list_prefixed(make_key(prefix.clone()));
+    relation.of(own.filter(|(key, _)| find_missing_object(&ctx.snapshot.catalog, &key.name).is_none()).map(
+        |(key, record)| {
+            let Preference { value, updated_us } = decode_value(&record.value)?;
+            Ok(vec![key.name[prefix.len()..].to_string().into(), value.into(), updated_us.into()])
+        },
+    ))
 }
 
 fn refuse(message: String) -> Error {
@@ -102,6 +105,11 @@ fn exists(catalog: &TenantCatalog, oid: u32) -> bool {
     catalog.object(ObjectId(oid)).is_some()
         || catalog.table(TableId(oid)).is_some()
         || catalog.view(ViewId(oid)).is_some()
+}
+
+/// The OID in a name, if nothing has it.
+fn find_missing_object(catalog: &TenantCatalog, name: &str) -> Option<u32> {
+    split_object(name).map(|(_, oid)| oid).filter(|oid| !exists(catalog, *oid))
 }
 
 /// # Errors
@@ -156,8 +164,12 @@ fn set_preference(session: &mut Session, statement: &dyn FeatureStatement) -> Re
     if call.value().is_some_and(|value| value.len() > VALUE_BYTES_MAX) {
         return Err(refuse(format!("a preference can have at most {} KiB", VALUE_BYTES_MAX >> 10)));
     }
+    if let Some(oid) = call.value().and(find_missing_object(&ctx.snapshot.catalog, name)) {
+        let message = format!("no table, view or object of sys.objects has the OID {oid}");
+        return Err(Error::new(SqlState::UNDEFINED_OBJECT, message));
+    }
     let own = ctx.snapshot.records.list_prefixed(make_key(prefix.clone())).map(|(key, _)| &key.name);
-    let stale = own.filter(|name| split_object(name).is_some_and(|(_, oid)| !exists(&ctx.snapshot.catalog, oid)));
+    let stale = own.filter(|name| find_missing_object(&ctx.snapshot.catalog, name).is_some());
     let mut changes: Changes = stale.map(|name| (name.clone(), None)).collect();
     let value = call.value().map(|value| encode_preference(value, ctx.now_us)).transpose()?;
     changes.insert(format!("{prefix}{name}"), value);

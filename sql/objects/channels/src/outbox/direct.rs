@@ -29,6 +29,7 @@ impl Delivery {
             tenure,
             tenant,
             figure: None,
+            drawing_error: None,
             files: Vec::new(),
             runs: Vec::new(),
         }

@@ -44,20 +44,34 @@ impl DeliveryLink {
         (tenant.0 == sealed_tenant).then_some(DeliveryLink { tenant, delivery: ObjectId(delivery), created_at })
     }
 
+    /// A session of the tenant's owner, and the delivery's qualified name. None if the delivery is gone.
+    async fn find_delivery(&self, database: &Arc<Database>) -> Result<Option<(Session, String)>> {
+        // The subscriber may have lost the right to use the schema, which the tenant's owner keeps.
+        let Some(owner) = database.engine.meta().tenant(self.tenant).map(|tenant| tenant.owner) else {
+            return Ok(None);
+        };
+        let mut session = Session::open_internal(database, self.tenant, owner, Vec::new())?;
+        session.pass_barrier().await?;
+        let catalog = database.engine.snapshot(self.tenant)?.catalog.clone();
+        let is_meant = |def: &&Arc<ObjectDef>| def.kind == ObjectKind::Delivery && def.created_at == self.created_at;
+        let Some(def) = catalog.object(self.delivery).filter(is_meant) else { return Ok(None) };
+        Ok(Some((session, qualified_ident(catalog.schema(def.schema).map_or("", |schema| &schema.name), &def.name))))
+    }
+
+    /// # Errors
+    /// Those of a consistent read.
+    #[boxed]
+    pub async fn is_dropped(&self, database: &Arc<Database>) -> Result<bool> {
+        Ok(self.find_delivery(database).await?.is_none())
+    }
+
     /// Drops the delivery, unless it is gone.
     ///
     /// # Errors
     /// Those of a commit.
     #[boxed]
     pub async fn drop_delivery(&self, database: &Arc<Database>) -> Result<()> {
-        // The subscriber may have lost the right to use the schema, which the tenant's owner keeps.
-        let Some(owner) = database.engine.meta().tenant(self.tenant).map(|tenant| tenant.owner) else { return Ok(()) };
-        let mut session = Session::open_internal(database, self.tenant, owner, Vec::new())?;
-        session.pass_barrier().await?;
-        let catalog = database.engine.snapshot(self.tenant)?.catalog.clone();
-        let is_meant = |def: &&Arc<ObjectDef>| def.kind == ObjectKind::Delivery && def.created_at == self.created_at;
-        let Some(def) = catalog.object(self.delivery).filter(is_meant) else { return Ok(()) };
-        let name = qualified_ident(catalog.schema(def.schema).map_or("", |schema| &schema.name), &def.name);
+        let Some((mut session, name)) = self.find_delivery(database).await? else { return Ok(()) };
         session.run_simple(&format!("DROP DELIVERY IF EXISTS {name}")).await.map(drop)
     }
 }

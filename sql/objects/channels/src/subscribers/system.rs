@@ -4,6 +4,7 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::objects::{role_name, schema_name};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
+use sightline_context::derived::filter_message;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Exposure, SystemRelation};
@@ -13,7 +14,7 @@ use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
 
 use super::Subscriber;
-use crate::outbox::Fields;
+use crate::outbox::{Fields, load_sending_error};
 
 pub(crate) const RELATION: SystemRelation = SystemRelation::declare(
     Exposure::Objects(&[ObjectKind::Delivery], &["last_error"]),
@@ -38,7 +39,7 @@ const SHAPE: &str = "15923\tsys\tdeliveries\tv
     enabled:bool             False while it is paused.
     next_run_at:timestamptz  When it is due next, or NULL.
     last_run_at:timestamptz  When its last run started, or NULL.
-    last_error:text          Why it cannot be sent, or why its last run failed; or NULL.";
+    last_error:text          Why it cannot be sent, or what went wrong with its last run or message; or NULL.";
 
 fn build_rows(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Delivery), &|delivery, job| {
@@ -49,6 +50,7 @@ fn build_rows(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordB
         let refusal = refusal
             .map(|e| e.get_detail().map_or(e.message().to_string(), |detail| format!("{}. {detail}", e.message())));
         let failure = last.filter(|run| run.status.is_failure()).and_then(|run| show_message(ctx, def, run));
+        let failure = failure.or(filter_message(ctx, def, load_sending_error(&ctx.snapshot, def.id)?));
         Ok(vec![
             target.kind.noun().into(),
             schema_name(ctx, target.schema.0).map(str::to_string).into(),

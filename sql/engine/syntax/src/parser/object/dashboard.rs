@@ -9,6 +9,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
 use super::{Parameter, Reference, Row, behind, once, parts, query, written};
+use crate::parser::explain_error;
 use crate::parser::tokens::{expect, is_word, name, string, words};
 
 /// One ON CLICK clause.
@@ -134,8 +135,9 @@ pub(super) fn parse_layout(p: &mut Parser) -> Result<Vec<Row>, ParserError> {
     p.parse_comma_separated(|p| {
         expect(p, "TAB")?;
         let (token, name) = (p.peek_token(), string(p)?);
-        if !names.insert(name.clone()) {
-            return p.expected("a name that no other tab has", token);
+        // Spaces around a name cannot be seen.
+        if !names.insert(name.trim().to_string()) {
+            return Err(explain_error(&format!("tab \"{}\" specified more than once", name.trim()), &token));
         }
         p.expect_token(&Token::LParen)?;
         rows.extend(p.parse_comma_separated(parse_row)?.into_iter().map(|row| Row { tab: Some(name.clone()), ..row }));
