@@ -135,9 +135,9 @@ class Deliveries(ServerTest):
 
         self.ann.run("CREATE DELIVERY mine OF DASHBOARD ops VIA mail TO 'gone@a.test' MANUAL")
         send("no such user")
-        self.db.run("CREATE OR REPLACE CHART amounts AS SELECT city, 1 / (amount - 11) AS share FROM sales")
-        send("^the chart could not be drawn: .*division by zero")
-        self.db.run("DELETE FROM sales WHERE amount = 11")
+        self.ann.run("ALTER DELIVERY mine SET (filters = 'width=wide')")
+        send("^the chart could not be drawn: .*width")
+        self.ann.run("ALTER DELIVERY mine SET (filters = 'width=800')")
         send("^$")
         self.assertEqual(self.ann.run("SELECT DISTINCT kind, event FROM sys.notifications"), "delivery|delivery")
 
