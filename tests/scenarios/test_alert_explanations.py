@@ -11,6 +11,21 @@ class BacktestTest(ServerTest):
         query = f"SELECT to_state FROM sys.alert_history WHERE labels->>'host' = '{host}' ORDER BY at DESC LIMIT 1"
         wait_for(lambda: self.db.run(query) == state)
 
+    def test_later_rows_are_left_out_or_warned_of(self):
+        self.db.run("""
+            CREATE TABLE hits AS SELECT timestamptz '2026-03-01Z' + n * interval '1 hour' AS at FROM generate_series(0, 9) n;
+            CREATE VIEW recent AS SELECT * FROM hits WHERE at > now() - interval '2 hours';
+            CREATE VIEW counted AS SELECT count(*) AS n FROM recent;
+            CREATE ALERT aged MANUAL WHEN a > 5 THEN WARNING AS SELECT
+              (SELECT count(*) FROM hits WHERE now() - at < interval '2 hours') AS a,
+              (SELECT count(*) FROM hits WHERE interval '3 hours' > (now() - at)) AS b;
+            CREATE ALERT viewed MANUAL AS SELECT at FROM hits, counted WHERE at > now() - interval '1 hour'""")
+        arguments = "'2026-03-01 05:00Z', '2026-03-01 05:30Z', step => '1 hour', data => 'current'"
+        values = self.db.run(f"""SELECT "values" FROM backtest_alert('aged', {arguments})""")
+        self.assertEqual((values, self.db.notices), ('{"a": 2, "b": 3}', []))
+        self.db.run(f"SELECT * FROM backtest_alert('viewed', {arguments})")
+        self.assertRegex("".join(self.db.notices), '^01000 view "recent" also returns rows that are later')
+
     def test_it_gives_the_firings_of_the_real_runs(self):
         self.db.run("""
             CREATE TABLE disks (host text PRIMARY KEY, used int); INSERT INTO disks VALUES ('a', 10), ('数据库', 10);

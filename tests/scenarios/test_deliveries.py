@@ -112,6 +112,8 @@ class Deliveries(ServerTest):
         self.db.run("EXECUTE ALERT hot")
         self.assertEqual(self.receive(1)["ann@a.test"]["Subject"], "[OK] hot is resolved")
         self.assertEqual(self.db.run("SELECT count(*) FROM sys.notifications"), "3")
+        own = self.ann.run("SELECT kind, name, event, instances FROM sys.notifications ORDER BY created_at")
+        self.assertEqual(own, "delivery|mine|firing|[]\ndelivery|mine|resolved|[]")
 
     def test_a_filter_that_the_dashboard_has_lost_stops_the_delivery(self):
         tabs = "TAB 'a' (ROW (TEXT 'Notes')), TAB 'b' (ROW (amounts))"
@@ -135,6 +137,7 @@ class Deliveries(ServerTest):
 
         self.ann.run("CREATE DELIVERY mine OF DASHBOARD ops VIA mail TO 'gone@a.test' MANUAL")
         send("no such user")
+        self.assertEqual(self.ann.run("SELECT last_error FROM sys.channels"), "a delivery has failed; see sys.deliveries")
         self.ann.run("ALTER DELIVERY mine SET (filters = 'width=wide')")
         send("^the chart could not be drawn: .*width")
         self.ann.run("ALTER DELIVERY mine SET (filters = 'width=800')")

@@ -280,10 +280,19 @@ class Providers(ServerTest):
         self.db.run("ALTER IDENTITY PROVIDER corp SET (scopes = 'openid')")
         self.log_in(provider, sub="lin", region="north")
         self.assertEqual(receive(self.db, "hers"), ["north"])
+        # A session that is older than the latest login does not undo it.
+        older = self.log_in(provider, sub="lin", region="west")[1].json()["access_token"]
+        older = self.enterContext(closing(connect_by_token(self.server, self.tenant, older)))
+        self.log_in(provider, sub="lin", region="north")
+        older.run("""ALTER DELIVERY hers SET (subject = 'x');
+                     CREATE DELIVERY second OF DASHBOARD ops VIA mail TO 'lin@a.test' MANUAL""")
+        self.assertEqual([receive(self.db, name) for name in ("hers", "second")], [["north"]] * 2)
+        self.assertEqual(self.log_in(provider, sub="lin", groups=[], region="north")[1].outcome, INVALID)
+        self.assertEqual(self.db.run(read_error), "the user no longer has the role that owns the delivery")
         self.assertRegex(self.db.run(read_error.replace("hers", "his")), "the identity provider has changed")
         lin = connect(sub="lin", region="north")
         self.assertEqual(lin.run("SELECT name FROM sys.preferences"), "a")
-        lin.run("DROP DELIVERY hers")
+        lin.run("DROP DELIVERY hers; DROP DELIVERY second")
 
         command = ["/usr/lib/postgresql/15/bin/pg_dump", "-h127.0.0.1", f"-p{self.server.port}", "-Usightline"]
         dump = subprocess.run([*command, self.tenant], capture_output=True, text=True, check=True).stdout

@@ -18,6 +18,8 @@ use crate::stored::{decode_value, encode_value};
 
 /// Long enough for somebody who reads a monthly mail and rarely logs in.
 const LOGIN_DAYS_MAX: i64 = 90;
+/// It owns nothing.
+const NO_ROLE: RoleId = RoleId(0);
 const US_PER_DAY: i64 = 86_400_000_000;
 
 /// The part of a provider's definition that identifies its users.
@@ -64,6 +66,21 @@ pub fn record_login(snapshot: &TenantSnapshot, role: RoleId, login: &Login, at_u
     let value = encode_value(&LatestLogin { role: role.0, provider, claims: login.claims.clone(), at_us });
     let own = snapshot.catalog.objects.values().filter(|def| def.user == user);
     own.map(|def| Op::PutRecord(snapshot.records.change(make_key(def), Some(value.clone())))).collect()
+}
+
+/// The operations by which an object runs for the user whose session has defined it.
+pub fn record_definer(snapshot: &TenantSnapshot, def: &ObjectDef, role: RoleId, login: &Login, at_us: i64) -> Vec<Op> {
+    // A browser's session may be older than the user's latest login, and must not undo it.
+    let mut own = snapshot.catalog.objects.values().filter(|other| login.session.is_some() && other.user == def.user);
+    match own.find_map(|other| snapshot.records.get(&make_key(other))) {
+        Some(latest) => vec![Op::PutRecord(snapshot.records.change(make_key(def), Some(latest.value.clone())))],
+        None => record_login(snapshot, role, login, at_us),
+    }
+}
+
+/// The operations that stop the objects of a user whom the provider no longer gives any role.
+pub fn record_refusal(snapshot: &TenantSnapshot, user: External, at_us: i64) -> Vec<Op> {
+    record_login(snapshot, NO_ROLE, &Login { provider: Some(user), ..Login::default() }, at_us)
 }
 
 /// The login with which an object runs. It is empty unless the object has a user.

@@ -262,7 +262,7 @@ impl Notification {
         }
     }
 
-    /// Its row of `sys.notifications`.
+    /// Its row of `sys.notifications`. That of a subscriber belongs to the delivery, since its error may name their address.
     pub(crate) fn row(
         &self,
         channel: &str,
@@ -270,12 +270,17 @@ impl Notification {
         suppressed_by: Option<&str>,
         delivered_at: Option<i64>,
     ) -> Vec<Value> {
+        // Whoever sees a delivery need not be allowed to see the instances of its alert.
+        let (kind, object, name, group, instances) = match &self.addressee {
+            Some(own) => ("delivery", own.delivery, &own.name, &Fields::new(), &Vec::new()),
+            None => (self.kind(), self.object, &self.name, &self.group, &self.instances),
+        };
         vec![
             (&self.id).into(),
-            self.kind().into(),
-            self.object.into(),
-            (&self.name).into(),
-            Value::json(&self.group),
+            kind.into(),
+            object.into(),
+            name.into(),
+            Value::json(group),
             self.event_name().into(),
             channel.to_string().into(),
             status.into(),
@@ -286,7 +291,7 @@ impl Notification {
             delivered_at.into(),
             self.provider_status.into(),
             self.error.clone().into(),
-            Value::json(&self.instances),
+            Value::json(instances),
         ]
     }
 
@@ -387,6 +392,8 @@ impl<'a> Outbox<'a> {
         notification.error = result.as_ref().err().map(|failure| failure.error.clone());
         fared.last_error.clone_from(&notification.error);
         if let Some(addressee) = &notification.addressee {
+            // Everybody who may use the channel sees its error.
+            fared.last_error = fared.last_error.map(|_| "a delivery has failed; see sys.deliveries".to_string());
             let error = notification.error.clone().or_else(|| delivery?.drawing_error.clone());
             self.ops.extend(addressee.record_attempt(self.snapshot, error)?);
         }

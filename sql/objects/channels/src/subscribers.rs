@@ -104,7 +104,13 @@ impl Subscriber {
         // Anybody in a shared chat could end the delivery.
         let unsubscribe_url = if to.is_some() { leave::write_url(ctx, &self.delivery.def)? } else { None };
         let locale = self.delivery.option("locale").map(str::to_string);
-        Ok(Addressee { delivery: self.delivery.def.id.0, to, locale, unsubscribe_url })
+        Ok(Addressee {
+            delivery: self.delivery.def.id.0,
+            name: self.delivery.def.name.clone(),
+            to,
+            locale,
+            unsubscribe_url,
+        })
     }
 }
 

@@ -120,7 +120,7 @@ const NOTIFICATIONS: &str = "15116\tsys\tnotifications\tv
     delivered_at:timestamptz     When the receiver accepted it; NULL unless `delivered`.
     provider_status:int4         The HTTP or SMTP status of the last attempt, if any.
     error:text                   Why the last attempt failed, or NULL.
-    instances:jsonb              The reported instances, as an array of objects.";
+    instances:jsonb              The reported instances, as an array of objects; empty for a delivery.";
 
 /// Lists the pending notifications. Their visibility is checked together with that of the stored ones.
 fn notifications(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

@@ -7,7 +7,9 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sightline_context::database::Database;
+use sightline_context::login::External;
 use sightline_context::stored::{Stored, decode_value, encode_value};
+use sightline_context::user::record_refusal;
 use sightline_macros::boxed;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
@@ -21,7 +23,8 @@ use super::discovery::{Issuers, load_metadata};
 use super::provider::Provider;
 use super::statement::missing;
 use super::token::Token;
-use super::{ExternalUser, ProviderRequest, authenticate, find_snapshot, refuse_token};
+use super::{ExternalUser, NO_ROLE, ProviderRequest, authenticate, find_snapshot, refuse_token};
+use crate::realm::{Realm, TRIES_MAX, report_contention};
 
 /// How long a user may take at the provider.
 pub const LOGIN_SECONDS_MAX: u64 = 600;
@@ -131,8 +134,24 @@ pub async fn finish_login(
     if token.text_claim("nonce").map(hash) != Some(hash(&pending.nonce)) {
         return Err(refuse("it has another nonce"));
     }
-    let user = authenticate(database, tenant, &snapshot.catalog, id, &provider, &token).await?;
+    let Some(user) = authenticate(database, tenant, &snapshot.catalog, id, &provider, &token).await? else {
+        let user = External { provider: id, subject: token.subject().unwrap_or_default().to_string() };
+        stop_objects(database, snapshot.tenant, &user).await?;
+        return Err(refuse(NO_ROLE));
+    };
     Ok((user, pending.return_to))
+}
+
+/// Stops what runs for a user who has lost their role, such as their deliveries.
+async fn stop_objects(database: &Database, tenant: TenantId, user: &External) -> Result<()> {
+    for _ in 0..TRIES_MAX {
+        let realm = Realm::load(database, tenant)?;
+        let ops = record_refusal(&realm.snapshot, user.clone(), realm.now_us);
+        if ops.is_empty() || realm.commit(database, ops).await? {
+            return Ok(());
+        }
+    }
+    Err(report_contention())
 }
 
 /// Exchanges a code for the ID token.

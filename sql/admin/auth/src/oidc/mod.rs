@@ -101,10 +101,13 @@ pub async fn verify_token(database: &Database, tenant: &str, token: &str) -> Res
         }
     }
     let (id, provider) = found.ok_or_else(|| refuse("no provider has its issuer and audience"))?;
-    authenticate(database, tenant, &snapshot.catalog, id, &provider, &token).await
+    authenticate(database, tenant, &snapshot.catalog, id, &provider, &token).await?.ok_or_else(|| refuse(NO_ROLE))
 }
 
-/// Checks the signature and the times of a token whose issuer and audience are the provider's, and chooses the role.
+const NO_ROLE: &str = "no role is mapped to its user";
+
+/// Checks the signature and the times of a token whose issuer and audience are the provider's, and chooses the role. None if it is
+/// valid, but its user has no role.
 async fn authenticate(
     database: &Database,
     tenant: &str,
@@ -112,7 +115,7 @@ async fn authenticate(
     id: u32,
     provider: &Provider,
     token: &Token<'_>,
-) -> Result<ExternalUser> {
+) -> Result<Option<ExternalUser>> {
     let refuse = |reason: &str| refuse_token(tenant, reason);
     let expires_us = token.check_times(database.engine.clock().now_us()).map_err(refuse)?;
     let subject = token.subject().ok_or_else(|| refuse("it has no valid subject"))?;
@@ -122,14 +125,14 @@ async fn authenticate(
     if !discovery::verify_signature(database, &provider.issuer, token).await.map_err(unavailable)? {
         return Err(refuse("no key of the provider verifies its signature and algorithm"));
     }
-    Ok(ExternalUser {
-        role: provider.choose_role(catalog, token).ok_or_else(|| refuse("no role is mapped to its user"))?,
+    Ok(provider.choose_role(catalog, token).map(|role| ExternalUser {
+        role,
         provider: id,
         issuer: provider.issuer.clone(),
         subject: subject.to_string(),
         claims: provider.select_claims(token),
         expires_us,
-    })
+    }))
 }
 
 fn find_snapshot(database: &Database, tenant: &str) -> Result<Option<Arc<TenantSnapshot>>> {

@@ -55,6 +55,8 @@ pub(super) struct Row {
     pub(super) values: Fields,
     /// Unknown if no WHEN is true and one is NULL, or reads a NULL or a NaN.
     pub(super) input: Input,
+    /// The position of the first WHEN that is true.
+    pub(super) level: Option<usize>,
 }
 
 /// The query to run. WHEN clauses add a column with the index of the first true clause, or else [`UNKNOWN_LEVEL`] if
@@ -209,7 +211,9 @@ impl Observed {
             (Some(_), Err(_)) if self.required.iter().any(|column| texts[*column] == "null") => Input::Unknown,
             (Some(_), Err(_)) => Input::False,
         };
-        let (mut row, mut key) = (Row { labels: own_labels(alert), values: Fields::new(), input }, BTreeMap::new());
+        let level = alert.clauses.levels.as_ref().and(level.parse().ok());
+        let (mut row, mut key) =
+            (Row { labels: own_labels(alert), values: Fields::new(), input, level }, BTreeMap::new());
         for (Column { name, .. }, text) in self.columns.iter().zip(texts) {
             // A number outside the range of a double stays text, as does a value nested too deeply to be parsed back
             // from a record.

@@ -29,11 +29,12 @@ use tracing::debug;
 
 use super::AlertStatus;
 use super::machine::Input;
-use super::observe::{Observed, label};
+use super::observe::{Observed, Row, label};
 
 const NAME: &str = "why";
 /// Each explanation reads the rows several times, and delays the notification.
 const INSTANCES_MAX: usize = 3;
+const MEASURES_MAX: usize = 3;
 const TIME_MAX: Duration = Duration::from_secs(10);
 
 /// Explains the instances that are about to fire, within `time`. Those that go on firing keep their explanation.
@@ -49,7 +50,8 @@ pub(super) async fn add_explanations(ctx: &Arc<QueryContext>, alert: &Object, ob
 /// What an alert's query asks of metrics.
 struct Question {
     metrics: String,
-    measure: String,
+    /// The measures that each WHEN judges, or that HAVING does if there is none.
+    measures: Vec<Vec<String>>,
     start: Bound,
     finish: Option<Bound>,
     /// The dimensions that WHERE fixes.
@@ -98,6 +100,12 @@ impl Question {
                 Expr::BinaryOp { left, op: BinaryOperator::Eq, right } => {
                     filter.insert(name_column(left)?, read_constant(right)?).is_none()
                 }
+                Expr::Between { expr, negated: false, low, high }
+                    if name_column(expr)? == time && !names_column(low) && !names_column(high) =>
+                {
+                    start.replace(Bound { time: Expr::clone(low), is_after: false }).is_none()
+                        && finish.replace(Bound { time: Expr::clone(high), is_after: true }).is_none()
+                }
                 Expr::InList { expr, list, negated: false } => {
                     filter.insert(name_column(expr)?, list.iter().map(read_constant).collect::<Option<_>>()?).is_none()
                 }
@@ -107,8 +115,8 @@ impl Question {
         }
         let keys =
             key.iter().map(|key| Some((key.clone(), name_column(find_item(select, key)?)?))).collect::<Option<_>>()?;
-        let measure = find_measure(alert, select)?;
-        Some(Question { metrics: name.to_string(), measure, start: start?, finish, filter, keys })
+        let measures = Some(list_judged_measures(alert, select)).filter(|all| all.iter().any(|own| !own.is_empty()))?;
+        Some(Question { metrics: name.to_string(), measures, start: start?, finish, filter, keys })
     }
 
     async fn explain_all(&self, ctx: &Arc<QueryContext>, alert: &Object, observed: &mut Observed) -> Result<()> {
@@ -125,7 +133,7 @@ impl Question {
         for transition in starting.into_iter().take(INSTANCES_MAX) {
             let row = observed.rows.get_mut(&transition.fingerprint);
             if let Some(row) = row.filter(|row| !row.values.contains_key(NAME))
-                && let Some(text) = self.explain(ctx, alert, &row.labels).await?
+                && let Some(text) = self.explain_row(ctx, alert, row).await?
             {
                 row.values.insert(NAME.to_string(), text.into());
             }
@@ -133,13 +141,23 @@ impl Question {
         Ok(())
     }
 
-    async fn explain(&self, ctx: &Arc<QueryContext>, alert: &Object, labels: &Fields) -> Result<Option<String>> {
+    /// Explains the measures of the condition that is true, and names them if the alert judges several.
+    async fn explain_row(&self, ctx: &Arc<QueryContext>, alert: &Object, row: &Row) -> Result<Option<String>> {
         let mut filter = self.filter.clone();
         for (key, dimension) in &self.keys {
-            filter.insert(dimension.clone(), labels.get(label(alert, key)).cloned().unwrap_or_default());
+            filter.insert(dimension.clone(), row.labels.get(label(alert, key)).cloned().unwrap_or_default());
         }
-        let filter = Json::from(filter).to_string();
-        let [metrics, measure, filter] = [&self.metrics, &self.measure, &filter].map(|text| literal(text));
+        let (filter, mut texts) = (Json::from(filter).to_string(), Vec::new());
+        for measure in self.measures[row.level.unwrap_or(0)].iter().take(MEASURES_MAX) {
+            let has_others = self.measures.iter().flatten().any(|other| other != measure);
+            let text = self.explain_measure(ctx, measure, &filter).await?;
+            texts.extend(text.map(|text| if has_others { format!("{measure}: {text}") } else { text }));
+        }
+        Ok((!texts.is_empty()).then(|| texts.join(". ")))
+    }
+
+    async fn explain_measure(&self, ctx: &Arc<QueryContext>, measure: &str, filter: &str) -> Result<Option<String>> {
+        let [metrics, measure, filter] = [self.metrics.as_str(), measure, filter].map(literal);
         let now = Bound { time: call("now", Vec::new()), is_after: true };
         let (start, finish) = (self.start.write(), self.finish.as_ref().unwrap_or(&now).write());
         // Today so far is compared with yesterday up to the same time, and likewise for weeks and months.
@@ -147,8 +165,8 @@ impl Question {
             .map_or_else(|| "NULL".to_string(), |unit| literal(&format!("1 {unit}")));
         let show = |number| format!("coalesce(round({number}::numeric, 2)::float8::text, 'NULL')");
         let sql = format!(
-            "SELECT string_agg(dimension || ' = ' || coalesce(left(value, 80), 'NULL') || ': ' || {} || ' → ' || {} || ' ('
-                               || round(explained * 100) || '%)', '; ' ORDER BY rank)
+            "SELECT string_agg(dimension || ' = ' || CASE value WHEN '' THEN '''''' ELSE coalesce(left(value, 80), 'NULL') END
+                               || ': ' || {} || ' → ' || {} || ' (' || round(explained * 100) || '%)', '; ' ORDER BY rank)
              FROM sys.explain_change({metrics}, {measure}, {start}, {finish}, {lag}, {filter}) WHERE rank <= 3",
             show("before"),
             show("after"),
@@ -199,24 +217,36 @@ fn list_arguments<'a>(expr: &'a Expr, function: &str) -> Option<&'a [FunctionArg
     name.to_string().eq_ignore_ascii_case(function).then_some(&list.args)
 }
 
-/// The first measure that a WHEN reads, or else HAVING.
-fn find_measure(alert: &Object, select: &Select) -> Option<String> {
-    let find_call = |within: &Expr| {
-        let found = walk::expressions(within, |part| match list_arguments(part, "measure") {
-            Some([FunctionArg::Unnamed(FunctionArgExpr::Expr(measure))]) => ControlFlow::Break(name_column(measure)),
-            _ => ControlFlow::Continue(()),
-        });
-        found.break_value().flatten()
-    };
-    let mut conditions = alert.clauses.levels.iter().flatten().filter_map(|(text, _)| parser::parse_expr(text).ok());
-    let judged = conditions.find_map(|condition| {
-        let found = walk::expressions(&condition, |part| {
-            let measure = name_column(part).and_then(|column| find_call(find_item(select, &column)?));
-            measure.map_or(ControlFlow::Continue(()), ControlFlow::Break)
-        });
-        found.break_value()
+/// The measures in an expression, each once. `select` gives the columns of a WHEN their meaning.
+fn list_measures(within: &Expr, select: Option<&Select>) -> Vec<String> {
+    let mut measures = Vec::new();
+    let _: ControlFlow<()> = walk::expressions(within, |part| {
+        let found = match list_arguments(part, "measure").or_else(|| list_arguments(part, "sum")) {
+            Some([FunctionArg::Unnamed(FunctionArgExpr::Expr(measure))]) => Vec::from_iter(name_column(measure)),
+            _ => {
+                let item = name_column(part).and_then(|column| find_item(select?, &column));
+                item.map_or_default(|item| list_measures(item, None))
+            }
+        };
+        for measure in found {
+            if !measures.contains(&measure) {
+                measures.push(measure);
+            }
+        }
+        ControlFlow::Continue(())
     });
-    judged.or_else(|| find_call(select.having.as_ref()?))
+    measures
+}
+
+/// For each WHEN, the measures that it reads, or else those of HAVING. An alert without WHEN has one entry.
+fn list_judged_measures(alert: &Object, select: &Select) -> Vec<Vec<String>> {
+    let of_having = select.having.as_ref().map_or_default(|having| list_measures(having, None));
+    let Some(levels) = &alert.clauses.levels else { return vec![of_having] };
+    let list_own = |text: &str| {
+        let own = parser::parse_expr(text).map_or_default(|condition| list_measures(&condition, Some(select)));
+        if own.is_empty() { of_having.clone() } else { own }
+    };
+    levels.iter().map(|(text, _)| list_own(text)).collect()
 }
 
 /// The unit of a period that starts at `current_date` or `date_trunc(unit, …)`.

@@ -14,6 +14,9 @@ use sightline_types::ids::ObjectId;
 pub struct Addressee {
     /// The OID of the delivery.
     pub delivery: u32,
+    /// The name of the delivery.
+    #[serde(default)]
+    pub name: String,
     pub to: Option<String>,
     pub locale: Option<String>,
     pub unsubscribe_url: Option<String>,

@@ -10,7 +10,7 @@ use sightline_context::database::Database;
 use sightline_context::object::Object;
 use sightline_context::object::options::{Omitted, OptionSpec, Takes};
 use sightline_context::query::QueryContext;
-use sightline_context::user::record_login;
+use sightline_context::user::record_definer;
 use sightline_lifecycle::dump::{DumpedState, Restored};
 use sightline_lifecycle::erasure::PersonalData;
 use sightline_lifecycle::kind::{Change, KindSpec, ObjectHandler, RestorePause};
@@ -125,11 +125,12 @@ impl ObjectHandler for DeliveryHandler {
 
     fn after_define<'a>(&self, session: &'a mut Session, change: Change<'a>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let ctx = session.write_context()?;
-            if change.object.def.user.is_none() || change.object.def.user != ctx.identity.user {
+            let (ctx, def) = (session.context()?, &change.object.def);
+            if def.user.is_none() || def.user != ctx.identity.user {
                 return Ok(());
             }
-            session.apply(change.allowed, record_login(&ctx.snapshot, ctx.identity.role, ctx.login(), ctx.now_us))
+            session
+                .apply(change.allowed, record_definer(&ctx.snapshot, def, ctx.identity.role, ctx.login(), ctx.now_us))
         })
     }
 

@@ -31,7 +31,7 @@ impl Totals {
         let ([Some(before), Some(after)], [Some(rest_before), Some(rest_after)]) = (self.values, rest.values) else {
             return None;
         };
-        let scale = if before > 0.0 && rest_before > 0.0 { before / rest_before } else { 1.0 };
+        let scale = if before * rest_before > 0.0 { before / rest_before } else { 1.0 };
         let explained = 1.0 - scale * (rest_after - rest_before) / (after - before);
         (explained.is_finite() && rest.rows.iter().all(|count| *count > 0.0)).then_some(explained)
     }

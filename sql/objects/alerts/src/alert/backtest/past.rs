@@ -3,9 +3,11 @@
 //! With history, its tables are read as they were. Rows that were loaded afterwards have none, so without it the present rows are
 //! read, and each lower bound such as `at > now() - interval '5 minutes'` gets the upper bound that the query had no need for.
 
+use std::collections::HashSet;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use sightline_context::answer::Notice;
 use sightline_context::derived::list_inputs;
 use sightline_context::object::{Object, SCHEDULED_AT, as_owner};
 use sightline_context::query::QueryContext;
@@ -18,6 +20,7 @@ use sightline_syntax::inspect::{call, names_column};
 use sightline_syntax::parser::object::Source;
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::ViewId;
 use sqlparser::ast::{BinaryOperator, Expr, FunctionArg, FunctionArgExpr, FunctionArguments};
 
 /// Set while an alert's query is replayed. One that called the backtest again would recurse without end.
@@ -41,7 +44,12 @@ impl Replay {
     pub(super) fn new(ctx: &QueryContext, mut alert: Object, uses_history: bool) -> Result<Replay> {
         let (present, catalog, mut tables) = (as_owner(ctx, &alert.def)?, &ctx.snapshot.catalog, Vec::new());
         if !uses_history {
-            alert.clauses.source = Some(Source::Query(add_upper_bounds(require_query(&alert)?)?));
+            let bounded = add_upper_bounds(require_query(&alert)?)?.ok_or_else(|| {
+                Error::new(SqlState::INVALID_PARAMETER_VALUE, "the query of the alert selects no rows by their time")
+                    .hint("data => 'current' needs a condition such as at > now() - interval '5 minutes'.")
+            })?;
+            alert.clauses.source = Some(Source::Query(bounded));
+            warn_of_views(ctx, &alert.def.reads);
             return Ok(Replay { alert, present, tables });
         }
         for table in list_inputs(catalog, &alert.def.reads, |object| object.kind.is_relation()) {
@@ -81,19 +89,46 @@ fn suggest_current_rows(error: Error) -> Error {
     error
 }
 
-/// Turns each `x > now() - …` into `x > now() - … AND x <= now()`.
-fn add_upper_bounds(text: &str) -> Result<String> {
+/// Only the alert's own query gets upper bounds.
+fn warn_of_views(ctx: &QueryContext, reads: &[u32]) {
+    let (mut pending, mut seen) = (reads.to_vec(), HashSet::new());
+    while let Some(oid) = pending.pop() {
+        let Some(view) = ctx.snapshot.catalog.view(ViewId(oid)).filter(|_| seen.insert(oid)) else { continue };
+        pending.extend(&view.depends_on);
+        if matches!(add_upper_bounds(&view.query), Ok(Some(_))) {
+            let message = format!("view \"{}\" also returns rows that are later than an evaluation", view.name);
+            let warning = Notice::warning(SqlState::new("01000"), message);
+            ctx.limits.push_notice_once(warning.hint("Put the condition on its time into the alert's own query."));
+        }
+    }
+}
+
+/// The time that `high > low` bounds from below, as in `time > now() - length` and `length > now() - time`.
+fn find_bounded_time<'a>(high: &'a Expr, low: &'a Expr) -> Option<&'a Expr> {
+    match low {
+        _ if is_recent_time(low) => Some(high),
+        Expr::Nested(inner) => find_bounded_time(high, inner),
+        Expr::BinaryOp { left, op: BinaryOperator::Minus, right } if is_clock(left) && !names_column(high) => {
+            Some(right)
+        }
+        _ => None,
+    }
+}
+
+/// Turns each `x > now() - …` into `x > now() - … AND x <= now()`. None if the query has no such condition.
+fn add_upper_bounds(text: &str) -> Result<Option<String>> {
     let (mut query, mut is_bounded) = (parser::query(text)?, false);
     let _: ControlFlow<()> = walk::expressions_mut(&mut query, |expr| {
         use BinaryOperator::{And, Gt, GtEq, Lt, LtEq};
-        let (time, bound) = match &*expr {
+        let (high, low) = match &*expr {
             Expr::BinaryOp { left, op: Gt | GtEq, right } => (left, right),
             Expr::BinaryOp { left, op: Lt | LtEq, right } => (right, left),
             Expr::Between { expr: time, negated: false, low, .. } => (time, low),
             _ => return ControlFlow::Continue(()),
         };
-        if is_recent_time(bound) && names_column(time) && !has_aggregate(time) {
-            let upper = Expr::BinaryOp { left: time.clone(), op: LtEq, right: Box::new(call("now", Vec::new())) };
+        if let Some(time) = find_bounded_time(high, low).filter(|time| names_column(time) && !has_aggregate(time)) {
+            let upper =
+                Expr::BinaryOp { left: Box::new(time.clone()), op: LtEq, right: Box::new(call("now", Vec::new())) };
             *expr = Expr::Nested(Box::new(Expr::BinaryOp {
                 left: Box::new(expr.clone()),
                 op: And,
@@ -103,14 +138,7 @@ fn add_upper_bounds(text: &str) -> Result<String> {
         }
         ControlFlow::Continue(())
     });
-    if !is_bounded {
-        return Err(Error::new(
-            SqlState::INVALID_PARAMETER_VALUE,
-            "the query of the alert selects no rows by their time",
-        )
-        .hint("data => 'current' needs a condition such as at > now() - interval '5 minutes'."));
-    }
-    Ok(query.to_string())
+    Ok(is_bounded.then(|| query.to_string()))
 }
 
 /// Whether it is the clock, set back or rounded down. `expires_at > now()` is about the future, and does not count.
