@@ -13,7 +13,8 @@ class BacktestTest(ServerTest):
 
     def test_later_rows_are_left_out_or_warned_of(self):
         self.db.run("""
-            CREATE TABLE hits AS SELECT timestamptz '2026-03-01Z' + n * interval '1 hour' AS at FROM generate_series(0, 9) n;
+            CREATE TABLE hits AS
+              SELECT timestamptz '2026-03-01Z' + n * interval '1 hour' AS at FROM generate_series(0, 9) n;
             CREATE VIEW recent AS SELECT * FROM hits WHERE at > now() - interval '2 hours';
             CREATE VIEW counted AS SELECT count(*) AS n FROM recent;
             CREATE ALERT aged MANUAL WHEN a > 5 THEN WARNING AS SELECT

@@ -137,7 +137,8 @@ class Deliveries(ServerTest):
 
         self.ann.run("CREATE DELIVERY mine OF DASHBOARD ops VIA mail TO 'gone@a.test' MANUAL")
         send("no such user")
-        self.assertEqual(self.ann.run("SELECT last_error FROM sys.channels"), "a delivery has failed; see sys.deliveries")
+        shared = self.ann.run("SELECT last_error FROM sys.channels")
+        self.assertEqual(shared, "a delivery has failed; see sys.deliveries")
         self.ann.run("ALTER DELIVERY mine SET (filters = 'width=wide')")
         send("^the chart could not be drawn: .*width")
         self.ann.run("ALTER DELIVERY mine SET (filters = 'width=800')")

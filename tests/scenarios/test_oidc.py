@@ -281,8 +281,8 @@ class Providers(ServerTest):
         self.log_in(provider, sub="lin", region="north")
         self.assertEqual(receive(self.db, "hers"), ["north"])
         # A session that is older than the latest login does not undo it.
-        older = self.log_in(provider, sub="lin", region="west")[1].json()["access_token"]
-        older = self.enterContext(closing(connect_by_token(self.server, self.tenant, older)))
+        self.log_in(provider, sub="lin", region="west")
+        older = self.enterContext(closing(connect_by_token(self.server, self.tenant, self.browser.cookies[SESSION])))
         self.log_in(provider, sub="lin", region="north")
         older.run("""ALTER DELIVERY hers SET (subject = 'x');
                      CREATE DELIVERY second OF DASHBOARD ops VIA mail TO 'lin@a.test' MANUAL""")
