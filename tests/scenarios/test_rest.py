@@ -155,6 +155,24 @@ class Apis(StreamTest):
         self.assert_fails(SELECT, "^54000 the API has more than 3 pages")
         self.assertEqual(len(requests), 3)
 
+    def test_a_404_ends_only_a_pass_whose_next_page_was_a_guess(self):
+        first, missing = {"data": ROWS, "next": "x", "more": True}, (404, "")
+        for paging in "page", "offset":
+            self.create_source(rows="$.data", paging=paging)
+            self.serve_in_turn(first, missing)
+            self.assertEqual(self.db.run(SELECT), ALL)
+            self.serve_in_turn(missing)
+            self.assert_fails(SELECT, "^55000 the API responded with 404")
+        for options in [BY_TOKEN, {"rows": "$.data", "paging": "page", "has_more": "$.more"}]:
+            self.create_source(**options)
+            self.serve_in_turn(first, missing)
+            self.assert_fails(SELECT, "^55000 the API responded with 404")
+
+    def test_an_end_flag_ends_a_pass_whose_last_token_repeats(self):
+        self.serve_in_turn({"data": ROWS[:2], "next": "x", "end": False}, {"data": ROWS[2:], "next": "x", "end": True})
+        self.create_source(**BY_TOKEN, has_more="NOT $.end")
+        self.assertEqual(self.db.run(SELECT), ALL)
+
     def test_graphql(self):
         def respond(request):
             start = int(json.loads(request.body)["variables"].get("after", 0))
@@ -231,6 +249,36 @@ class Apis(StreamTest):
         self.assertEqual(self.db.run(LOADED), ALL)
         self.assertEqual(read_query(self.api.requests["items"][-1]), {})
 
+    def test_an_expired_page_can_begin_the_pass_again(self):
+        rows = [{"id": n, "at": 10 + n} for n in range(1, 6)]
+        first, expired = {"data": rows[:2], "next": "x"}, (400, '[{"errorCode": "INVALID_QUERY_LOCATOR"}]')
+        requests = self.serve_in_turn(first, expired, expired, first, {"data": rows[2:]})
+        url = self.api.url("items?since={{ cursor }}")
+        self.create_source("id int, at int", url=url, initial_cursor="7", on_expired_page="restart", **BY_TOKEN)
+        self.create_pipeline("id int PRIMARY KEY, at int", "ON CONFLICT DO UPDATE WITH (cursor = 'at')")
+        self.assertIn("a page that has expired", self.run_pipeline())
+        self.assertEqual(self.run_pipeline(), "")
+        self.assertEqual(self.db.run(LOADED), ALL)
+        self.assertEqual([read_query(request).get("after") for request in requests], [None, "x", "x", None, "x"])
+        self.assertEqual({read_query(request)["since"] for request in requests}, {"7"})
+
+    def test_a_used_up_quota_does_not_pause(self):
+        self.create_source()
+        self.create_pipeline()
+        for response in [
+            (403, '[{"message": "TotalRequests Limit exceeded.", "errorCode": "REQUEST_LIMIT_EXCEEDED"}]'),
+            (403, "", {"Retry-After": 86400}),
+            (403, "", {"X-RateLimit-Reset": int(time.time() + 86400) * 1000}),
+        ]:
+            self.serve(lambda _, response=response: response)
+            self.assertIn("403 Forbidden", self.run_pipeline())
+            self.assertNotEqual(self.db.run("SELECT state FROM sys.pipelines"), "paused")
+        reset = {"X-RateLimit-Remaining": 0, "X-RateLimit-Reset": int(time.time())}
+        requests = self.serve_in_turn((403, "", reset), ROWS)
+        self.assertEqual(self.run_pipeline(), "")
+        self.assertGreaterEqual(requests[1].at - requests[0].at, 1)
+        self.assertEqual(self.db.run(LOADED), ALL)
+
     def test_a_kill_in_the_middle_of_a_pass_repeats_no_row(self):
         # A wait for the API commits the pages before it.
         self.serve(lambda r: (429, "", {"Retry-After": 600}) if "after" in read_query(r) else page_by_token(r))
@@ -305,7 +353,10 @@ class Apis(StreamTest):
         self.assertEqual(self.db.run(SELECT), ALL)
         for response, pattern, count in [
             ((500, "oops"), "^HV000 the API responded with 500.*oops", 3),
-            ((429, "", {"Retry-After": 86400}), "^55000 .*asks to wait 86400 seconds", 1),
+            ((429, "", {"Retry-After": 86400}), "^HV000 .*asks to wait 86400 seconds", 1),
+            ((403, "", {"X-RateLimit-Remaining": 0, "X-RateLimit-Reset": 600}), "^HV000 .*wait 600 seconds", 1),
+            ((403, "", {"X-RateLimit-Remaining": 9, "X-RateLimit-Reset": 600}), "^42501 ", 1),
+            ((403, '[{"errorCode": "API_DISABLED_FOR_ORG"}]'), "^42501 ", 1),
             ((403, ""), "^42501 ", 1),
             ((404, ""), "^55000 the API responded with 404", 1),
             ((200, '[{"id": 1}'), "^08P01 .*not valid JSON", 1),

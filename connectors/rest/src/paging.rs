@@ -17,8 +17,14 @@ const PARAMETER_DEPTH_MAX: usize = 16;
 
 pub(crate) struct Paging {
     style: Style,
-    has_more: Option<JsonPath>,
+    has_more: Option<Flag>,
     size: Option<(Parameter, u32)>,
+}
+
+/// A boolean in a response.
+struct Flag {
+    path: JsonPath,
+    is_negated: bool,
 }
 
 enum Style {
@@ -67,12 +73,17 @@ impl Paging {
             Some(size) => Some((Parameter::parse(options, "page_size_parameter", Some("limit"))?, size.get())),
             None => None,
         };
-        Ok(Paging { style, has_more: options.get("has_more").map(JsonPath::parse).transpose()?, size })
+        Ok(Paging { style, has_more: options.get("has_more").map(Flag::parse).transpose()?, size })
     }
 
     /// Whether pages are numbered by the client. A server that ignores the number then repeats its rows.
     pub(crate) fn is_counted(&self) -> bool {
         matches!(self.style, Style::Page { .. } | Style::Offset { .. })
+    }
+
+    /// Whether a page is requested although the API has not said that it exists.
+    pub(crate) fn reads_past_end(&self) -> bool {
+        self.is_counted() && self.has_more.is_none()
     }
 
     /// Changes the request for the first page into that for `next`.
@@ -93,7 +104,7 @@ impl Paging {
 
     /// Returns what follows the page that was requested as `current`, or None after the last.
     pub(crate) fn find_next(&self, current: Option<&str>, page: &Page<'_>) -> Result<Option<String>> {
-        let has_more = self.has_more.as_ref().map(|path| read_flag(path, page.json)).transpose()?;
+        let has_more = self.has_more.as_ref().map(|flag| flag.read(page.json)).transpose()?;
         if has_more == Some(false) {
             return Ok(None);
         }
@@ -119,6 +130,22 @@ impl Paging {
                 Ok(Some(resolve_next_url(page.url, &next)?.into()))
             }
             next => Ok(next),
+        }
+    }
+}
+
+impl Flag {
+    fn parse(text: &str) -> Result<Flag> {
+        let negated = text.split_once(' ').filter(|(word, _)| word.eq_ignore_ascii_case("not"));
+        let path = negated.map(|(_, path)| path.trim_start()).filter(|path| path.starts_with('$'));
+        Ok(Flag { path: JsonPath::parse(path.unwrap_or(text))?, is_negated: path.is_some() })
+    }
+
+    fn read(&self, json: &str) -> Result<bool> {
+        match self.path.select_text(json)?.as_deref() {
+            Some("true") => Ok(!self.is_negated),
+            Some("false") => Ok(self.is_negated),
+            _ => Err(refuse_page("the response has neither true nor false at the path of the option has_more")),
         }
     }
 }
@@ -174,14 +201,6 @@ impl Parameter {
 fn select_last_text(path: &JsonPath, json: &str) -> Result<Option<String>> {
     let Some(last) = path.select(json)?.pop() else { return Ok(None) };
     JsonPath::parse("$")?.select_text(last)
-}
-
-fn read_flag(path: &JsonPath, json: &str) -> Result<bool> {
-    match path.select_text(json)?.as_deref() {
-        Some("true") => Ok(true),
-        Some("false") => Ok(false),
-        _ => Err(refuse_page("the response has neither true nor false at the path of the option has_more")),
-    }
 }
 
 fn parse_number(text: Option<&str>, default: u64) -> Result<u64> {

@@ -22,12 +22,14 @@ use crate::position::{Position, report_lost_position};
 use crate::settings::Settings;
 
 const PAGE_BYTES_MAX: usize = 32 << 20;
-/// How often a page is requested again after a passing failure: without Retry-After, and with it.
+/// How often a page is requested again after a passing failure: without an announced delay, and with one.
 const RETRIES_MAX: u32 = 2;
 const ANNOUNCED_RETRIES_MAX: u32 = 10;
 /// Doubles with each retry.
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(200);
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(3600);
+/// Somebody waits for a query, so it fails if a quota takes longer to return.
+const PREVIEW_QUOTA_DELAY_MAX: Duration = Duration::from_secs(10);
 /// A longer delay is spent in several reads, so that the caller can commit the pages that it has.
 const SLEEP_MAX: Duration = Duration::from_secs(1);
 const RECENT_DIGESTS_MAX: usize = 4;
@@ -41,6 +43,7 @@ pub(crate) struct ApiReader {
     cursor: Option<String>,
     digests: HashSet<u64>,
     next_request_at: Instant,
+    quota_delay_max: Duration,
     /// Of the current page.
     retries: u32,
     was_unauthorized: bool,
@@ -69,6 +72,7 @@ impl ApiReader {
             digests: position.recent.iter().copied().collect(),
             position,
             next_request_at: Instant::now(),
+            quota_delay_max: if request.is_preview { PREVIEW_QUOTA_DELAY_MAX } else { RETRY_DELAY_MAX },
             retries: 0,
             was_unauthorized: false,
             has_unused_token: false,
@@ -92,7 +96,7 @@ impl ApiReader {
         Ok((url, http::send(&self.context, request, PAGE_BYTES_MAX).await?))
     }
 
-    /// Schedules another attempt, or returns the error for a response that is not a success.
+    /// For a response that is not a success: schedules another request, ends the pass, or returns the error.
     fn handle_failure(&mut self, response: &Response) -> Result<()> {
         let status = response.status;
         if status == StatusCode::UNAUTHORIZED && self.authenticator.uses_oauth() && !self.was_unauthorized {
@@ -102,10 +106,14 @@ impl ApiReader {
         }
         let message = format!("the API responded with {status}");
         let error = if response.is_transient() {
-            let announced = response.find_retry_delay((self.context.clock)());
+            let now_us = (self.context.clock)();
+            let (announced, delay_max) = match response.find_retry_delay(now_us) {
+                None => (response.find_quota_delay(now_us), self.quota_delay_max),
+                announced => (announced, RETRY_DELAY_MAX),
+            };
             let delay = announced.unwrap_or(FIRST_RETRY_DELAY * (1 << self.retries)).max(FIRST_RETRY_DELAY);
-            if delay > RETRY_DELAY_MAX {
-                refuse_page(format!("{message}, and asks to wait {} seconds", delay.as_secs()))
+            if delay > delay_max {
+                Error::new(REMOTE_ERROR, format!("{message}, and asks to wait {} seconds", delay.as_secs()))
             } else if self.retries < if announced.is_some() { ANNOUNCED_RETRIES_MAX } else { RETRIES_MAX } {
                 self.retries += 1;
                 self.next_request_at = self.next_request_at.max(Instant::now() + delay);
@@ -114,13 +122,31 @@ impl ApiReader {
                 Error::new(REMOTE_ERROR, message)
             }
         } else {
+            let (is_later_page, restarts) = (self.position.next.is_some(), self.settings.restarts_expired);
             match status.as_u16() {
                 401 => Error::new(SqlState::INVALID_AUTHORIZATION, message),
                 403 => Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message),
                 300..400 => {
                     refuse_page(message).hint("Redirects are not followed. Set the option url to the final address.")
                 }
-                400 | 404 | 410 if self.is_resuming => report_lost_position(format!("{message} for the stored page")),
+                404 if is_later_page && self.settings.paging.reads_past_end() => {
+                    (self.position, self.is_at_end) = (Position::default(), true);
+                    return Ok(());
+                }
+                400 | 404 | 410 if self.is_resuming && restarts => {
+                    (self.position, self.digests) = (Position::default(), HashSet::new());
+                    (self.retries, self.is_resuming) = (0, false);
+                    return Ok(());
+                }
+                400 | 404 | 410 if self.is_resuming => report_lost_position(format!("{message} for the stored page"))
+                    .hint(
+                        "Begin a new pass with ALTER PIPELINE … RESTART. \
+                         If the pipeline has ON CONFLICT, set the source's option on_expired_page = 'restart' instead.",
+                    ),
+                // The next run begins again. This reader cannot, since a query or a replacement would get rows twice.
+                _ if is_later_page && restarts && response.has_expired() => {
+                    Error::new(REMOTE_ERROR, format!("{message} for a page that has expired"))
+                }
                 _ => refuse_page(message),
             }
         };

@@ -33,6 +33,7 @@ pub(crate) const OPTIONS: &[OptionSpec] = &[
     OptionSpec::plain("page_size"),
     OptionSpec::plain("page_size_parameter"),
     OptionSpec::plain("max_pages"),
+    OptionSpec::plain("on_expired_page"),
     OptionSpec::plain("rate_limit"),
     OptionSpec::plain("timeout"),
     OptionSpec::secret("token"),
@@ -66,6 +67,8 @@ pub(crate) struct Settings {
     pub(crate) required_path: Option<JsonPath>,
     pub(crate) paging: Paging,
     pub(crate) pages_max: u32,
+    /// Whether the user has declared that a pass may begin again, which repeats rows.
+    pub(crate) restarts_expired: bool,
     /// The least time between the starts of two requests.
     pub(crate) interval: Duration,
     pub(crate) timeout: Duration,
@@ -95,6 +98,7 @@ impl Settings {
             required_path: if is_optional { None } else { find_path_before_wildcard(rows) },
             paging: Paging::parse(options)?,
             pages_max: pages_max.map_or(DEFAULT_PAGES_MAX, NonZeroU32::get),
+            restarts_expired: options.choose("on_expired_page", &["pause", "restart"])? == Some("restart"),
             interval: parse_rate_limit(options)?,
             timeout: parse_timeout(options)?,
             credentials: Credentials::parse(options, &template.sample_url)?,
