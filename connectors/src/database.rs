@@ -56,8 +56,14 @@ pub trait Wrapper: Send + Sync {
     /// Describes the tables that a capture covers.
     async fn list_captured(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<Vec<RemoteTable>>;
 
+    /// As [`list_captured`](Self::list_captured), but one table does not fail the call. A table that does not exist is omitted,
+    /// and one that cannot be captured has the reason.
+    async fn survey_captured(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<Vec<Surveyed>> {
+        Ok(self.list_captured(context, server, spec).await?.into_iter().map(Surveyed::from).collect())
+    }
+
     /// Resumes after a committed position. Without one it replaces any earlier slot, and begins with a copy of all tables.
-    /// `tables` are the columns that the receiver has, by which rows are laid out.
+    /// `tables` are the columns that the receiver has, by which rows are laid out. The changes of other tables are skipped.
     async fn start_capture(
         &self,
         context: &Context,
@@ -66,6 +72,38 @@ pub trait Wrapper: Send + Sync {
         tables: &[RemoteTable],
         position: Option<&str>,
     ) -> Result<Box<dyn Capture>>;
+
+    /// As [`start_capture`](Self::start_capture) with a position, for tables that the source may have renamed or removed since.
+    /// `tables` may be any of those that were followed at the position, or none. What is wrong with one of them is an
+    /// [`Event::Detach`], not an error.
+    async fn resume_capture(
+        &self,
+        context: &Context,
+        server: &Options,
+        spec: &CaptureSpec,
+        tables: &[(RemoteTable, RemoteIds)],
+        position: &str,
+    ) -> Result<Box<dyn Capture>> {
+        let tables = Vec::from_iter(tables.iter().map(|(table, _)| table.clone()));
+        self.start_capture(context, server, spec, &tables, Some(position)).await
+    }
+
+    /// Reads the captured rows of one table, beside a running capture and without holding up the source's writers.
+    ///
+    /// It sees every transaction that a capture had returned before the call. It needs no snapshot: the receiver lays the changes
+    /// since then over the rows, so a row may be in any later state, but must not come twice.
+    ///
+    /// # Errors
+    /// HV021 if the table no longer has this description.
+    async fn copy_table(
+        &self,
+        _context: &Context,
+        _server: &Options,
+        _spec: &CaptureSpec,
+        _table: &RemoteTable,
+    ) -> Result<Chunks> {
+        Err(refuse_single_table())
+    }
 
     /// Removes what the source stores for a capture, such as a replication slot. Succeeds if there is nothing.
     async fn remove_capture(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<()>;
@@ -91,6 +129,30 @@ pub struct RemoteTable {
     pub columns: Vec<RemoteColumn>,
     /// Positions of the columns that identify a row; empty if there is no key.
     pub key: Vec<usize>,
+}
+
+/// The numbers that a table and its columns retain through renames. Only PostgreSQL has them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RemoteIds {
+    pub table: Option<u32>,
+    /// Of the first columns, as far as they are known.
+    pub columns: Vec<i16>,
+}
+
+/// A table that a capture covers, as it is at the source now.
+#[derive(Debug)]
+pub struct Surveyed {
+    pub name: RemoteName,
+    pub table: Result<RemoteTable>,
+    pub ids: RemoteIds,
+    /// Whether the capture omits removals of rows on purpose, so that a new copy would lose rows that only the receiver has.
+    pub keeps_removed_rows: bool,
+}
+
+impl From<RemoteTable> for Surveyed {
+    fn from(table: RemoteTable) -> Surveyed {
+        Surveyed { name: table.name.clone(), table: Ok(table), ids: RemoteIds::default(), keeps_removed_rows: false }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -142,13 +204,20 @@ pub struct CaptureSpec {
     pub slot: String,
     /// For PostgreSQL.
     pub publications: Vec<String>,
-    /// For PostgreSQL: whether to continue, with its rows, when a partition is dropped, detached or truncated.
+    /// Whether to continue, with its rows, when a partition is dropped, detached or truncated.
     pub keeps_removed_partitions: bool,
     /// For MySQL and MongoDB.
     pub tables: Vec<RemoteName>,
 }
 
 /// The changes of some tables, in commit order. After an error or a dropped call it is dropped.
+///
+/// One table is copied, for the first time or again, while the others go on:
+///
+/// 1. The receiver calls [`attach`](Self::attach), and reads on to the [`Event::Fence`]. All older layouts of the table are behind it.
+/// 2. It holds back the table's changes from there, and reads its rows with [`Wrapper::copy_table`].
+/// 3. It calls [`set_fence`](Self::set_fence), and reads on to the next fence. No copied row is newer than that.
+/// 4. It applies the changes to the copied rows. Each replaces a whole row, so it does not matter which the copy had seen.
 #[async_trait]
 pub trait Capture: Send {
     /// Returns the next events; none if nothing happened within `wait`.
@@ -160,9 +229,29 @@ pub trait Capture: Send {
 
     /// How many bytes of log the source holds beyond the acknowledged position, if known.
     fn count_held_bytes(&self) -> Option<u64>;
+
+    /// Starts to follow a table that is not followed now, under a `number` that no table of this capture has had. It reads the
+    /// table's definition, and then sets a fence. The table's changes before that fence are skipped, whatever their layout.
+    /// If the definition is not `table`, the result is an [`Event::Detach`].
+    async fn attach(&mut self, _number: usize, _table: &RemoteTable) -> Result<()> {
+        Err(refuse_single_table())
+    }
+
+    /// Skips the changes of a table from now on, and omits it from later positions. It may be detached already.
+    fn detach(&mut self, _number: usize) {}
+
+    /// Asks for an [`Event::Fence`] after all transactions that the source has committed by now, also if no other follows.
+    /// It replaces a fence that has not been reached.
+    async fn set_fence(&mut self) -> Result<()> {
+        Err(refuse_single_table())
+    }
 }
 
-/// `table` is a position in the tables of [`Wrapper::start_capture`].
+fn refuse_single_table() -> Error {
+    Error::unsupported("this source cannot copy a single table").hint("Use ALTER SUBSCRIPTION … RESTART.")
+}
+
+/// `table` is a position in the tables that the capture began with, or the number given to [`Capture::attach`].
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "events are handled one at a time")]
 pub enum Event {
@@ -190,13 +279,31 @@ pub enum Event {
         raw: Vec<u8>,
         error: Error,
     },
-    /// The table has new columns, which later rows have after the others. Any other change is an error.
+    /// The table has new columns, which later rows have after the others.
     /// `defaults` are their values in existing rows.
     AddColumns {
         table: usize,
         columns: Vec<RemoteColumn>,
         defaults: Vec<Cell>,
     },
+    /// Columns were dropped, renamed or widened, and no value changed. For each column that the receiver has, `columns` has what
+    /// it is now. Later rows lack the dropped ones, which are not in the key.
+    AlterColumns {
+        table: usize,
+        columns: Vec<Option<RemoteColumn>>,
+    },
+    /// The table cannot be followed from here, and has no further events. Its changes since the last `Commit` are void.
+    /// After HV021 the receiver copies it again; any other error pauses it.
+    Detach {
+        table: usize,
+        error: Error,
+        /// Whether the cause is a removed partition, whose rows a new copy would lose.
+        has_lost_partition: bool,
+    },
+    /// The source may have a new table, or one with another name. The receiver surveys them soon, as it also does periodically.
+    TablesChanged,
+    /// The fence is reached. It directly follows a `Commit`, and is the last event of its read.
+    Fence,
     /// Ends a transaction, or without changes only moves the position. `time` is in microseconds since 1970.
     Commit {
         /// Users see its first line.

@@ -49,16 +49,20 @@ class Postgres:
         options = ["-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "--no-sync"]
         command = [self.bin / "initdb", "-D", self.data, *options]
         subprocess.run(command, check=True, capture_output=True, cwd="/", **ACCOUNT)
-        rules = [*rules, "host all postgres 127.0.0.1/32 trust", "host all all 127.0.0.1/32 scram-sha-256", ""]
+        rules = [*rules, "host all postgres 127.0.0.1/32 trust", "host all all 127.0.0.1/32 scram-sha-256"]
+        rules += ["host replication postgres 127.0.0.1/32 trust", ""]
         for name, text in {"pg_hba.conf": "\n".join(rules), **(files or {})}.items():
             (self.data / name).write_text(text)
             (self.data / name).chmod(0o600)
             self.give(self.data / name)
+        self.start_on_free_port()
+        self.run(f"CREATE ROLE {self.user} LOGIN SUPERUSER PASSWORD '{self.password}'")
+
+    def start_on_free_port(self):
         with socket.socket() as probe:
             probe.bind((self.host, 0))
             self.port = probe.getsockname()[1]
         self.start()
-        self.run(f"CREATE ROLE {self.user} LOGIN SUPERUSER PASSWORD '{self.password}'")
 
     @staticmethod
     def give(path):
@@ -125,3 +129,24 @@ class Postgres18(Postgres):
     def close(self):
         super().close()
         self.programs.cleanup()
+
+
+class Standby(Postgres):
+    """A physical standby of version 17 or newer, which synchronises the slots that can fail over."""
+
+    slot = "standby"
+
+    def __init__(self, primary):
+        self.folder = tempfile.TemporaryDirectory(prefix="sightline-standby-")
+        self.data, self.log = Path(self.folder.name) / "data", Path(self.folder.name) / "log"
+        self.bin = primary.bin
+        self.settings = primary.settings | {"hot_standby_feedback": "on", "sync_replication_slots": "on"}
+        self.give(self.folder.name)
+        source = f"host={primary.host} port={primary.port} user=postgres dbname=postgres"
+        options = ["-d", source, "-R", "-C", "-S", self.slot, "-c", "fast", "--no-sync"]
+        command = [self.bin / "pg_basebackup", "-D", self.data, *options]
+        subprocess.run(command, check=True, capture_output=True, cwd="/", **ACCOUNT)
+        self.start_on_free_port()
+
+    def has_slot(self):
+        return self.run("SELECT count(*) FROM pg_replication_slots WHERE synced AND NOT temporary") != "0"

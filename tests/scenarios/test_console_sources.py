@@ -90,6 +90,7 @@ class Sources(ConsoleTest):
         user.submit({"Name": "live", "Publications": "shop"})
         expect(user.find("group", "Rows loaded").locator("strong")).to_have_text("1")
         self.assertEqual(self.db.run("TABLE orders"), "1|9.5|1")
+        self.db.run("ALTER SUBSCRIPTION live SET (recopy = false)")
         pg.run("ALTER TABLE orders ALTER total TYPE float8; INSERT INTO orders VALUES (2, 0, 2)")
         expect(user.page.locator(".notice")).to_contain_text("已自动暂停")
         user.choose_from_menu("Restart")

@@ -1,5 +1,6 @@
 """What is specific to the PostgreSQL connector: types, pushdown, logins, TLS, cancel and the details of pgoutput."""
 
+import contextlib
 import socket
 import struct
 import tempfile
@@ -111,13 +112,25 @@ class PostgresSource(ServerTest):
 
         def is_equal():
             self.assertNotRegex(self.read_state(), "^paused")
-            return self.db.run("SELECT position FROM sys.subscriptions") and self.db.rows(query) == expected
+            return self.read_state().startswith("running") and self.db.rows(query) == expected
 
         wait_for(is_equal, 60)
 
     def wait_for_pause(self, reason):
         wait_for(lambda: self.read_state().startswith("paused"), 90)
         self.assertIn(reason, self.read_state())
+
+    def list_causes(self):
+        """Why tables were copied again or paused."""
+        return [error for (error,) in self.db.rows("SELECT error FROM sys.load_history WHERE error > '' ORDER BY at")]
+
+    @contextlib.contextmanager
+    def expect_new_copy(self, reason):
+        """The block causes a new copy of `t`, which repairs it."""
+        known = len(self.list_causes())
+        yield
+        self.assertIn(reason, wait_for(lambda: self.list_causes()[known:], 90)[0])
+        self.wait_until_equal("SELECT * FROM t ORDER BY id")
 
     def test_values_are_the_same_in_scans_queries_copies_and_changes(self):
         columns = ", ".join(f"c{n} {remote}" for n, (remote, _, _) in enumerate(TYPES))
@@ -287,7 +300,7 @@ class PostgresSource(ServerTest):
             UPDATE parted SET id = 100 WHERE id = 2; UPDATE parted SET v = 'c'; UPDATE indexed SET id = 2, v = NULL""")
         self.wait_until_equal(local, remote)
 
-    def test_new_columns_get_their_value_in_old_rows_or_pause(self):
+    def test_new_columns_get_their_value_in_old_rows(self):
         self.remote.run("""CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
                            CREATE PUBLICATION p FOR TABLE t""")
         self.subscribe()
@@ -296,24 +309,21 @@ class PostgresSource(ServerTest):
             ALTER TABLE t ADD at timestamptz DEFAULT now(), ADD tags text[] DEFAULT '{a,"b c"}', ADD later int;
             ALTER TABLE t ALTER tags DROP DEFAULT, ALTER later SET DEFAULT 7; INSERT INTO t VALUES (2)""")
         self.wait_until_equal("SELECT * FROM t ORDER BY id")
-        self.remote.run("ALTER TABLE t ADD lot float8 DEFAULT random(); INSERT INTO t VALUES (3)")
-        self.wait_for_pause('new column "lot"')
-        self.db.run("ALTER SUBSCRIPTION s RESTART")
-        self.wait_until_equal("SELECT * FROM t ORDER BY id")
+        self.assertEqual(self.list_causes(), [])
+        with self.expect_new_copy('new column "lot"'):
+            self.remote.run("ALTER TABLE t ADD lot float8 DEFAULT random(); INSERT INTO t VALUES (3)")
 
-    def test_a_column_that_was_rewritten_or_replaced_pauses(self):
+    def test_a_column_that_was_rewritten_or_replaced_is_copied_again(self):
         self.remote.run("""CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1);
                            ALTER TABLE t ADD y text DEFAULT 'old'; CREATE PUBLICATION p FOR TABLE t""")
         self.subscribe()
         self.wait_until_equal("SELECT * FROM t")
         # Neither `id` nor `y` is blamed for the new file.
         self.remote.run("VACUUM FULL t")
-        self.remote.run("ALTER TABLE t DROP y; ALTER TABLE t ADD y text; INSERT INTO t VALUES (2, 2)")
-        self.wait_for_pause('replaced the column "y"')
-        self.db.run("ALTER SUBSCRIPTION s RESTART")
-        self.wait_until_equal("SELECT * FROM t ORDER BY id")
-        self.remote.run("ALTER TABLE t ALTER v TYPE int USING v * 100; INSERT INTO t VALUES (3, 3)")
-        self.wait_for_pause('rewrote the column "v"')
+        with self.expect_new_copy('replaced the column "y"'):
+            self.remote.run("ALTER TABLE t DROP y; ALTER TABLE t ADD y text; INSERT INTO t VALUES (2, 2)")
+        with self.expect_new_copy('rewrote the column "v"'):
+            self.remote.run("ALTER TABLE t ALTER v TYPE int USING v * 100; INSERT INTO t VALUES (3, 3)")
 
     def change_during_pause(self, *statements):
         self.db.run("PAUSE SUBSCRIPTION s")
@@ -321,19 +331,19 @@ class PostgresSource(ServerTest):
             self.remote.run(statement)
         self.db.run("RESUME SUBSCRIPTION s")
 
-    def check_pauses(self, changes):
-        """Each change, made during a pause, is reported; a restart then repairs the copy."""
+    def check_new_copies(self, changes):
+        """Each change is made during a pause."""
         for change, reason in changes:
-            self.change_during_pause(change)
-            self.wait_for_pause(reason)
-            self.db.run("ALTER SUBSCRIPTION s RESTART")
-            self.wait_until_equal("SELECT * FROM t ORDER BY id")
+            with self.expect_new_copy(reason):
+                self.change_during_pause(change)
 
     def wait_until_inspected(self):
         """An inspection precedes the first change after a pause; a second follows it if the first had doubts."""
+        causes = self.list_causes()
         for _ in range(2):
             self.remote.run("INSERT INTO t (id) SELECT coalesce(max(id), 0) + 1 FROM t WHERE id < 100")
             self.wait_until_equal("SELECT * FROM t WHERE id < 100 ORDER BY id")
+        self.assertEqual(self.list_causes(), causes)
 
     def subscribe_to_partitions(self):
         self.remote.run("""
@@ -353,12 +363,12 @@ class PostgresSource(ServerTest):
                            ALTER TABLE t ADD y int DEFAULT 5; CREATE PUBLICATION p FOR TABLE t""")
         self.subscribe()
         self.wait_until_equal("SELECT * FROM t")
-        self.check_pauses([("ALTER TABLE t ALTER y TYPE int USING y * 2", 'rewrote the column "y"')])
+        self.check_new_copies([("ALTER TABLE t ALTER y TYPE int USING y * 2", 'rewrote the column "y"')])
         self.change_during_pause("ALTER TABLE t ALTER v SET DEFAULT 3", "VACUUM FULL t")
         self.wait_until_inspected()
-        self.check_pauses([("ALTER TABLE t DROP y, ADD y int", 'replaced the column "y"')])
+        self.check_new_copies([("ALTER TABLE t DROP y, ADD y int", 'replaced the column "y"')])
 
-    def test_changes_that_leave_the_definition_as_it_was_pause(self):
+    def test_changes_that_leave_the_definition_as_it_was_are_noticed(self):
         self.remote.run("""CREATE TYPE mood AS ENUM ('sad'); CREATE TABLE t (id int PRIMARY KEY, m mood DEFAULT 'sad');
                            INSERT INTO t SELECT generate_series(1, 9);
                            CREATE PUBLICATION p FOR TABLES IN SCHEMA public""")
@@ -366,7 +376,7 @@ class PostgresSource(ServerTest):
         self.wait_until_equal("SELECT * FROM t ORDER BY id")
         publish_all = "SET (publish = 'insert, update, delete, truncate')"
         alter, delete = "ALTER PUBLICATION p", "DELETE FROM t WHERE id = (SELECT max(id) FROM t)"
-        self.check_pauses(
+        self.check_new_copies(
             [
                 (f"ALTER TABLE t SET UNLOGGED; {delete}; ALTER TABLE t SET LOGGED", "was rewritten"),
                 (f"{alter} DROP TABLES IN SCHEMA public; {delete}; {alter} ADD TABLE t", "publication was altered"),
@@ -386,11 +396,12 @@ class PostgresSource(ServerTest):
         self.change_during_pause("ALTER PUBLICATION p SET TABLE t (id, v)")
         self.wait_until_inspected()
 
-    def test_partitions_that_bring_or_take_rows_pause(self):
+    def test_partitions_that_bring_or_take_rows_are_noticed(self):
         self.subscribe_to_partitions()
+        self.db.run("ALTER SUBSCRIPTION s SET (removed_partitions = 'drop')")
         attach = "CREATE TABLE m3 (LIKE t); INSERT INTO m3 VALUES (400); ALTER TABLE t ATTACH PARTITION m3 DEFAULT"
         brief = "CREATE TABLE b PARTITION OF t FOR VALUES FROM (500) TO (600); INSERT INTO t VALUES (500); DROP TABLE b"
-        self.check_pauses(
+        self.check_new_copies(
             [
                 ("ALTER TABLE t ALTER v TYPE int USING v + 1", 'rewrote the column "v"'),
                 ("TRUNCATE m1", "dropped, detached or truncated"),
@@ -412,6 +423,7 @@ class PostgresSource(ServerTest):
             self.change_during_pause(*changes)
             self.wait_until_inspected()
             self.wait_until_equal("SELECT * FROM t ORDER BY id")
+        self.assertEqual(self.list_causes(), [])
         self.assertRegex(self.db.run("SELECT position FROM sys.subscriptions"), r"^\w+/\w+ \d+$")
 
     def test_the_rows_of_a_removed_partition_can_be_kept(self):
@@ -422,19 +434,22 @@ class PostgresSource(ServerTest):
         self.db.run("ALTER SUBSCRIPTION s SET (removed_partitions = 'keep'); RESUME SUBSCRIPTION s")
         self.wait_until_inspected()
         self.assertEqual(self.db.run("SELECT id FROM t WHERE id >= 100 ORDER BY id"), "100\n200")
+        # A new copy would lose them.
+        self.change_during_pause("ALTER TABLE t ALTER v TYPE bigint")
+        self.wait_for_pause("ALTER SUBSCRIPTION s RESTART TABLE public.t")
+        self.assertEqual(self.db.run("SELECT count(*) FROM t WHERE id = 100"), "1")
+        self.db.run("ALTER SUBSCRIPTION s RESTART TABLE public.t")
+        self.wait_until_equal("SELECT * FROM t ORDER BY id")
 
     def test_a_publication_that_changes_during_a_pause_is_noticed(self):
         self.remote.run("""CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (20);
                            CREATE TABLE u (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t WHERE (id < 10)""")
         self.subscribe()
         self.wait_until_equal("SELECT * FROM t WHERE id < 10")
-        for change, reason in [("SET TABLE t", "different row filter"), ("ADD TABLE u", "is new in the publication")]:
-            self.db.run("PAUSE SUBSCRIPTION s")
-            self.remote.run(f"ALTER PUBLICATION p {change}")
-            self.db.run("RESUME SUBSCRIPTION s")
-            self.wait_for_pause(reason)
-            self.db.run("ALTER SUBSCRIPTION s RESTART")
-            self.wait_until_equal("SELECT * FROM t ORDER BY id")
+        self.check_new_copies([("ALTER PUBLICATION p SET TABLE t", "different row filter")])
+        self.change_during_pause("INSERT INTO u VALUES (1)", "ALTER PUBLICATION p ADD TABLE u")
+        wait_for(lambda: self.db.run("SELECT count(*) FROM sys.subscription_tables") == "2")
+        self.wait_until_equal("SELECT * FROM u")
 
     def test_a_slot_that_was_advanced_pauses(self):
         self.remote.run("CREATE TABLE t (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t")
@@ -449,12 +464,13 @@ class PostgresSource(ServerTest):
         self.wait_for_pause("has advanced")
 
     @unittest.skipUnless(SOAK, "waits for the periodic inspection")
-    def test_a_table_that_leaves_the_publication_pauses(self):
+    def test_a_table_that_leaves_the_publication_is_released(self):
         self.remote.run("CREATE TABLE t (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t")
         self.subscribe()
         self.wait_until_equal("SELECT * FROM t")
         self.remote.run("ALTER PUBLICATION p DROP TABLE t")
-        self.wait_for_pause("is no longer published")
+        wait_for(lambda: self.db.run("SELECT state, tables FROM sys.subscriptions") == "running|0", 90)
+        self.db.run("INSERT INTO t VALUES (1)")
 
 
 def respond(listener, response):

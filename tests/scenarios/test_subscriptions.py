@@ -195,6 +195,9 @@ class Subscriptions(SubscriptionTest):
             "SERVER pg PUBLICATION p": "^42P07 .*It has rows",
             "SERVER pg PUBLICATION p, o WITH (schema = 'x')": "^42P07 .*another remote table",
             "SERVER pg PUBLICATION p WITH (colour = 'x')": "^22023",
+            "SERVER pg PUBLICATION p WITH (dropped_columns = 'x')": "^22023 .*one of keep, drop",
+            "SERVER pg PUBLICATION p WITH (recopy = 'x')": "^22023 .*true or false",
+            "SERVER pg PUBLICATION p WITH (exclude = 'public.*')": "^55000 .*covers no table",
             "SERVER pg PUBLICATION p ON ERROR DEAD LETTER INTO t": "^42804",
         }.items():
             with self.subTest(clauses):
@@ -217,6 +220,7 @@ class Subscriptions(SubscriptionTest):
             "DROP SERVER crm": "^2BP01",
             "EXECUTE SUBSCRIPTION s": "^55000",
             "ALTER SUBSCRIPTION s RESTART AT '2020-01-01'": "^0A000",
+            "ALTER SUBSCRIPTION s RESTART TABLE keyless": '^42P01 subscription "s" has no table "keyless"',
             "CREATE OR REPLACE SUBSCRIPTION s SERVER second PUBLICATION p": "^0A000",
         }.items():
             with self.subTest(statement):
@@ -262,7 +266,7 @@ class Subscriptions(SubscriptionTest):
         self.remote.run("UPDATE t SET v = 'good' WHERE v = 'bad'")
         self.wait_until_equal()
 
-    def test_new_columns_are_added_and_other_changes_need_a_restart(self):
+    def test_new_columns_are_added_and_other_changes_copy_the_table_again(self):
         self.subscribe("CREATE TABLE t (id int PRIMARY KEY, v text, gone int); INSERT INTO t VALUES (1, '5', 1)")
         self.db.run("CREATE VIEW ids AS SELECT id FROM t")
         self.remote.run("""INSERT INTO t VALUES (2, '6', 2); ALTER TABLE t ADD COLUMN w text DEFAULT 'it''s';
@@ -272,10 +276,8 @@ class Subscriptions(SubscriptionTest):
         self.remote.run("""ALTER TABLE t DROP COLUMN gone, ALTER COLUMN v TYPE int USING v::int,
               DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (v); INSERT INTO t VALUES (4, 9);
             CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1)""")
-        self.wait_for_pause("^HV021")
-        self.assertEqual(self.db.run("SELECT count(*) FROM t"), "4")
-        self.db.run("ALTER SUBSCRIPTION s RESTART")
-        self.wait_until_equal("SELECT *, pg_typeof(v) FROM t ORDER BY v")
+        self.wait_until_equal("SELECT id, v, w, pg_typeof(v) FROM t ORDER BY v")
+        self.wait_for_result("SELECT count(*) FROM sys.subscription_tables WHERE table_state = 'running'", "2")
         self.assertEqual(self.db.run("SELECT (SELECT count(*) FROM ids), id FROM u"), "5|1")
 
     def subscribe_to_masked_phones(self):
@@ -284,9 +286,9 @@ class Subscriptions(SubscriptionTest):
             CREATE ROLE ann IN ROLE pg_read_all_data""")
 
     def restart_after(self, change):
+        self.db.run("PAUSE SUBSCRIPTION s")
         self.remote.run(change)
-        self.wait_for_pause("^HV021")
-        self.db.run("ALTER SUBSCRIPTION s RESTART")
+        self.db.run("ALTER SUBSCRIPTION s RESTART; RESUME SUBSCRIPTION s")
 
     def assert_masked(self, query):
         self.wait_for_result(query, "13800001111")

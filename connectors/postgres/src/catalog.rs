@@ -16,6 +16,7 @@ pub(crate) struct Table {
 
 pub(crate) struct Attribute {
     pub(crate) name: String,
+    pub(crate) number: i16,
     /// Never a domain.
     pub(crate) ty: RemoteType,
     pub(crate) is_nullable: bool,
@@ -61,7 +62,7 @@ pub(crate) async fn load_tables(connection: &mut Connection, condition: &str) ->
     // A deferrable key may be violated within a transaction, so it cannot identify rows.
     let sql = format!(
         "SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', a.attname, a.atttypid, a.atttypmod, NOT a.attnotnull,
-                a.attgenerated <> '', a.attnum = ANY (k.columns), l.collisdeterministic IS NOT FALSE
+                a.attgenerated <> '', a.attnum = ANY (k.columns), l.collisdeterministic IS NOT FALSE, a.attnum
          FROM pg_class c
          JOIN pg_namespace n ON n.oid = c.relnamespace
          JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
@@ -78,6 +79,7 @@ pub(crate) async fn load_tables(connection: &mut Connection, condition: &str) ->
         let oid: u32 = row.parse(0)?;
         let attribute = Attribute {
             name: row.parse(4)?,
+            number: row.parse(11)?,
             ty: domains.resolve(RemoteType { oid: row.parse(5)?, modifier: row.parse(6)? }),
             is_nullable: row.is_true(7),
             is_generated: row.is_true(8),

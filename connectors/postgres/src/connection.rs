@@ -32,9 +32,9 @@ const SETTINGS: [&str; 7] = [
     "search_path = pg_catalog",
 ];
 
-/// The first copy may take long, and must fail rather than miss the rows that a policy hides.
-const REPLICATION_SETTINGS: [&str; 3] =
-    ["statement_timeout = 0", "idle_in_transaction_session_timeout = 0", "row_security = off"];
+/// A copy may take long, and must fail rather than miss the rows that a policy hides. Older versions lack some of these settings.
+const COPY_SETTINGS: &str = "FROM pg_settings WHERE name IN \
+    ('statement_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout', 'row_security')";
 
 pub(crate) struct Connection {
     socket: Box<dyn Socket>,
@@ -60,12 +60,18 @@ impl Connection {
         Ok(connection)
     }
 
+    /// As [`open_reader`](Self::open_reader), for the copy of a table.
+    pub(crate) async fn open_copier(context: &Context, server: &Options) -> Result<Connection> {
+        let mut connection = Connection::open_reader(context, server).await?;
+        connection.query(&format!("SELECT set_config(name, '0', true) {COPY_SETTINGS}")).await?;
+        Ok(connection)
+    }
+
     /// Opens a session that accepts both SQL and replication commands.
     pub(crate) async fn open_replication(context: &Context, server: &Options) -> Result<Connection> {
         let mut connection = Connection::open(context, server, true).await?;
-        connection
-            .query(&format!("SET {}; SET {}", SETTINGS.join("; SET "), REPLICATION_SETTINGS.join("; SET ")))
-            .await?;
+        let settings = SETTINGS.join("; SET ");
+        connection.query(&format!("SET {settings}; SELECT set_config(name, '0', false) {COPY_SETTINGS}")).await?;
         Ok(connection)
     }
 

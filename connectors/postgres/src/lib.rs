@@ -15,7 +15,9 @@ mod types;
 
 use async_trait::async_trait;
 use sightline_connectors::Context;
-use sightline_connectors::database::{Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteTable, Scan, Wrapper};
+use sightline_connectors::database::{
+    Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteIds, RemoteTable, Scan, Surveyed, Wrapper,
+};
 use sightline_connectors::failure::SCHEMA_CHANGED;
 use sightline_connectors::network::tls::{SSLMODE, SSLROOTCERT};
 use sightline_connectors::options::{OptionSpec, Options};
@@ -110,6 +112,10 @@ impl Wrapper for Postgres {
         Ok(published.into_iter().map(|published| published.table).collect())
     }
 
+    async fn survey_captured(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<Vec<Surveyed>> {
+        capture::survey_published(&mut Connection::open_reader(context, server).await?, spec).await
+    }
+
     async fn start_capture(
         &self,
         context: &Context,
@@ -118,7 +124,32 @@ impl Wrapper for Postgres {
         tables: &[RemoteTable],
         position: Option<&str>,
     ) -> Result<Box<dyn Capture>> {
-        Ok(Box::new(capture::SlotCapture::start(context, server, spec, tables, position).await?))
+        let Some(position) = position else {
+            return Ok(Box::new(capture::SlotCapture::start(context, server, spec, tables).await?));
+        };
+        let tables = Vec::from_iter(tables.iter().map(|table| (table.clone(), RemoteIds::default())));
+        self.resume_capture(context, server, spec, &tables, position).await
+    }
+
+    async fn resume_capture(
+        &self,
+        context: &Context,
+        server: &Options,
+        spec: &CaptureSpec,
+        tables: &[(RemoteTable, RemoteIds)],
+        position: &str,
+    ) -> Result<Box<dyn Capture>> {
+        Ok(Box::new(capture::SlotCapture::resume(context, server, spec, tables, position).await?))
+    }
+
+    async fn copy_table(
+        &self,
+        context: &Context,
+        server: &Options,
+        spec: &CaptureSpec,
+        table: &RemoteTable,
+    ) -> Result<Chunks> {
+        capture::copy_table(context, server, spec, table).await
     }
 
     async fn remove_capture(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<()> {

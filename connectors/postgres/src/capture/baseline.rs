@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use sightline_connectors::database::{CaptureSpec, RemoteTable};
+use sightline_connectors::database::CaptureSpec;
 use sightline_connectors::failure::report_bad_response;
 use sightline_types::error::Result;
 
 use super::publication::Published;
-use super::report_schema_change;
+use super::{Followed, report_schema_change};
 use crate::catalog::quote_array;
 use crate::connection::Connection;
 
@@ -21,16 +21,23 @@ const SAMPLE_ROWS: usize = 10_000;
 /// No file or transaction has this number.
 const UNKNOWN: u32 = 0;
 
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct Baseline {
     /// All transactions before this one had ended.
     horizon: u32,
-    /// In the order of the receiver's tables.
     tables: Vec<TableState>,
+    /// That of the position, if it is known.
+    #[serde(default)]
+    pub(super) timeline: Option<u32>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
 struct TableState {
+    /// Earlier releases stored neither, and had the tables in the receiver's order.
+    #[serde(default)]
+    oid: u32,
+    #[serde(default)]
+    checksum: u32,
     /// How many columns were published, and the highest number that any column has had.
     width: usize,
     last_number: i16,
@@ -74,9 +81,13 @@ impl Baseline {
         spec: &CaptureSpec,
         published: &[Published],
     ) -> Result<Baseline> {
-        let tables =
-            published.iter().map(|entry| TableState { width: entry.table.columns.len(), ..Default::default() });
-        let mut baseline = Baseline { horizon: UNKNOWN, tables: tables.collect() };
+        let tables = published.iter().map(|entry| TableState {
+            oid: entry.oid,
+            checksum: entry.compute_checksum(),
+            width: entry.table.columns.len(),
+            ..Default::default()
+        });
+        let mut baseline = Baseline { horizon: UNKNOWN, tables: tables.collect(), timeline: None };
         for row in connection.query(&write_query(spec, published)).await? {
             baseline.horizon = row.parse(0)?;
             let table = baseline.tables.get_mut(row.parse::<usize>(1)?);
@@ -97,8 +108,59 @@ impl Baseline {
         Ok(baseline)
     }
 
-    pub(super) fn decode(text: &str, table_count: usize) -> Option<Baseline> {
-        serde_json::from_str(text).ok().filter(|baseline: &Baseline| baseline.tables.len() == table_count)
+    /// Reads it from a position. `entries` are those of the receiver's tables. If an earlier release has stored the position, and any
+    /// table was replaced since, the result has none of them.
+    pub(super) async fn restore(
+        connection: &mut Connection,
+        spec: &CaptureSpec,
+        position: &str,
+        entries: &[Option<&Published>],
+    ) -> Result<Baseline> {
+        let mut lines = position.lines();
+        let checksum = lines.next().and_then(|line| line.split_once(' ')).map(|(_, checksum)| checksum);
+        let stored = lines.next().and_then(|text| serde_json::from_str::<Baseline>(text).ok());
+        let stored = match stored {
+            Some(stored) if stored.tables.iter().all(|table| table.oid != UNKNOWN) => return Ok(stored),
+            other => other.filter(|stored| stored.tables.len() == entries.len()),
+        };
+        let published = Vec::from_iter(entries.iter().flatten().map(|entry| Published::clone(entry)));
+        let now = Baseline::load(connection, spec, &published).await?;
+        if published.len() < entries.len() || checksum.is_some_and(|sum| sum != now.compute_checksum().to_string()) {
+            return Ok(Baseline::default());
+        }
+        let Some(mut stored) = stored else { return Ok(now) };
+        for (table, now) in stored.tables.iter_mut().zip(&now.tables) {
+            (table.oid, table.checksum) = (now.oid, now.checksum);
+        }
+        Ok(stored)
+    }
+
+    pub(super) fn compute_checksum(&self) -> u32 {
+        self.tables.iter().map(|table| table.checksum).fold(0, u32::wrapping_add)
+    }
+
+    pub(super) fn has_table(&self, oid: u32) -> bool {
+        self.find_table(oid).is_some()
+    }
+
+    pub(super) fn retain_tables(&mut self, is_kept: impl Fn(u32) -> bool) {
+        self.tables.retain(|table| is_kept(table.oid));
+    }
+
+    /// Adds the tables of a later baseline. The earlier horizon holds for them too.
+    pub(super) fn extend(&mut self, later: Baseline) {
+        if self.tables.is_empty() {
+            self.horizon = later.horizon;
+        }
+        self.tables.extend(later.tables);
+    }
+
+    fn find_table(&self, oid: u32) -> Option<&TableState> {
+        self.tables.iter().find(|table| table.oid == oid)
+    }
+
+    fn edit_table(&mut self, oid: u32) -> Option<&mut TableState> {
+        self.tables.iter_mut().find(|table| table.oid == oid)
     }
 
     pub(super) fn encode(&self) -> String {
@@ -106,8 +168,8 @@ impl Baseline {
     }
 
     /// Records that the stream carries changes of a partition, which may be newer than the baseline.
-    pub(super) fn mark_used(&mut self, table: usize, oid: u32) {
-        let leaves = &mut self.tables[table].leaves;
+    pub(super) fn mark_used(&mut self, table: u32, oid: u32) {
+        let Some(TableState { leaves, .. }) = self.edit_table(table) else { return };
         match leaves.binary_search_by_key(&oid, |leaf| leaf.oid) {
             Ok(position) => leaves[position].is_used = true,
             Err(position) => {
@@ -117,13 +179,18 @@ impl Baseline {
     }
 
     /// Records a TRUNCATE in the stream, which explains the next change of the table's files.
-    pub(super) fn mark_truncated(&mut self, table: usize) {
-        for leaf in &mut self.tables[table].leaves {
+    pub(super) fn mark_truncated(&mut self, table: u32) {
+        for leaf in self.edit_table(table).into_iter().flat_map(|table| &mut table.leaves) {
             (leaf.file, leaf.is_used) = (UNKNOWN, false);
         }
     }
 
-    /// Returns the leaves that were removed or lost their old rows, each as its table's position and its OID.
+    /// Records that the receiver has fewer of the columns that the table had.
+    pub(super) fn mark_dropped(&mut self, table: u32, count: usize) {
+        self.edit_table(table).into_iter().for_each(|table| table.width = table.width.saturating_sub(count));
+    }
+
+    /// Returns the OIDs of a table's leaves that were removed or lost their old rows.
     ///
     /// # Errors
     /// If the receiver's rows differ for another reason.
@@ -131,25 +198,22 @@ impl Baseline {
         &self,
         connection: &mut Connection,
         now: &Baseline,
-        published: &[Published],
-        tables: &[RemoteTable],
-    ) -> Result<Vec<(usize, u32)>> {
-        let mut losses = Vec::new();
-        for (table, (before, now)) in self.tables.iter().zip(&now.tables).enumerate() {
-            let mut comparison =
-                Comparison { connection, published: &published[table], horizon: self.horizon, before, now };
-            comparison.check_definitions()?;
-            comparison.check_columns(&tables[table]).await?;
-            if published[table].is_partitioned {
-                comparison.check_new_partitions().await?;
-            }
-            losses.extend(comparison.list_lost_leaves().await?.into_iter().map(|oid| (table, oid)));
+        published: &Published,
+        table: &Followed,
+    ) -> Result<Vec<u32>> {
+        let states = self.find_table(table.oid).zip(now.find_table(table.oid));
+        let (before, now) = states.ok_or_else(|| report_schema_change(&table.known.name, "was not inspected"))?;
+        let mut comparison = Comparison { connection, published, horizon: self.horizon, before, now };
+        comparison.check_definitions()?;
+        comparison.check_columns(table).await?;
+        if published.is_partitioned {
+            comparison.check_new_partitions().await?;
         }
-        Ok(losses)
+        comparison.list_lost_leaves().await
     }
 
-    pub(super) fn is_used(&self, table: usize, oid: u32) -> bool {
-        self.tables[table].find_leaf(oid).is_some_and(|leaf| leaf.is_used)
+    pub(super) fn is_used(&self, table: u32, oid: u32) -> bool {
+        self.find_table(table).and_then(|table| table.find_leaf(oid)).is_some_and(|leaf| leaf.is_used)
     }
 }
 
@@ -210,6 +274,9 @@ struct Comparison<'a> {
 impl Comparison<'_> {
     fn check_definitions(&self) -> Result<()> {
         let (before, now, name) = (self.before, self.now, &self.published.table.name);
+        if before.checksum != now.checksum {
+            return Err(report_schema_change(name, "has a different row filter"));
+        }
         // A longer column list replaces the table's entry in the publication.
         let is_extended = now.has_column_list && now.width > before.width;
         if !is_extended && before.memberships.iter().any(|number| !now.memberships.contains(number)) {
@@ -221,13 +288,19 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    async fn check_columns(&mut self, table: &RemoteTable) -> Result<()> {
+    async fn check_columns(&mut self, Followed { known: table, numbers, .. }: &Followed) -> Result<()> {
         let (before, now) = (self.before, self.now);
-        let copied = &table.columns[..before.width.min(table.columns.len())];
-        let mut columns = now.columns.iter().filter(|(name, ..)| copied.iter().any(|column| column.name == *name));
-        if let Some((name, ..)) = columns.clone().find(|(_, number, _)| *number > before.last_number) {
+        let find_known = |name: &String| table.columns.iter().position(|column| column.name == *name);
+        let is_replaced = |(name, number, _): &&(String, i16, u32)| {
+            let was_other = |at: usize| at < before.width || numbers.get(at).is_some_and(|known| known != number);
+            *number > before.last_number && find_known(name).is_some_and(was_other)
+        };
+        if let Some((name, ..)) = now.columns.iter().find(is_replaced) {
             return Err(report_schema_change(&table.name, &format!("replaced the column \"{name}\"")));
         }
+        let mut columns = now.columns.iter().filter(|(name, number, _)| {
+            *number <= before.last_number && (numbers.contains(number) || find_known(name).is_some())
+        });
         // A gap in the new numbers is a column that came and went. A later one may have taken its name.
         let mut added: Vec<_> = now.columns.iter().filter(|(_, number, _)| *number > before.last_number).collect();
         added.sort_by_key(|(_, number, _)| *number);

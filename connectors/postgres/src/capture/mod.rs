@@ -3,14 +3,18 @@
 //! One replication session creates the slot, copies the tables in the slot's snapshot, and then streams the changes
 //! after that snapshot. Short extra sessions read what the stream omits: the defaults of new columns, tables
 //! that were dropped or left the publication, and changes of rows that are not logged (`baseline`).
+//!
+//! Tables are known by their OIDs (`relations`). One that cannot be followed is detached, and the receiver reads it anew (`copy`).
 
 mod baseline;
 mod columns;
+mod copy;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod fuzzing;
 mod inspection;
 mod pgoutput;
 mod publication;
+mod relations;
 mod slot;
 mod stream;
 
@@ -20,16 +24,19 @@ use std::time::Duration;
 use async_trait::async_trait;
 use sightline_connectors::Context;
 use sightline_connectors::chunk::{CHUNK_BYTES, CHUNK_ROWS};
-use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event, RemoteColumn, RemoteName, RemoteTable};
-use sightline_connectors::failure::{SCHEMA_CHANGED, report_bad_response};
+use sightline_connectors::database::{Capture, CaptureSpec, Event, RemoteIds, RemoteName, RemoteTable};
+use sightline_connectors::failure::SCHEMA_CHANGED;
 use sightline_connectors::options::Options;
-use sightline_types::error::{Error, Result};
+use sightline_types::error::{Error, Result, SqlState};
 use tokio::time::Instant;
 
 use self::baseline::Baseline;
+pub(crate) use self::copy::copy_table;
+use self::inspection::Suspicion;
 use self::pgoutput::{Record, Relation};
-pub(crate) use self::publication::list_published;
-use self::publication::{Published, compute_checksum, is_same_table, match_tables};
+use self::publication::{Published, is_same_table};
+pub(crate) use self::publication::{list_published, survey_published};
+use self::relations::Followed;
 use self::slot::Lsn;
 pub(crate) use self::slot::drop_slot;
 use self::stream::{Frame, Stream};
@@ -38,7 +45,6 @@ use crate::connection::Connection;
 use crate::rows::ResultReader;
 use crate::types::Domains;
 
-const RESTART_HINT: &str = "Copy the tables again with ALTER SUBSCRIPTION … RESTART.";
 /// Each move of an idle slot costs the receiver a commit.
 const IDLE_COMMIT_INTERVAL: Duration = Duration::from_secs(3);
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(30);
@@ -50,23 +56,21 @@ pub(crate) struct SlotCapture {
     server: Options,
     spec: CaptureSpec,
     stream: Stream,
-    /// The receiver's tables, with the columns added so far.
-    tables: Vec<RemoteTable>,
-    /// The entry of each table at the last inspection.
-    published: Vec<Published>,
+    tables: Vec<Followed>,
+    /// Has exactly those tables.
     baseline: Baseline,
-    /// What follows the LSN in a position: the checksum of `published`, and on a second line the baseline.
+    /// What follows the LSN in a position: the checksum of the baseline, and on a second line the baseline itself.
     position_suffix: Option<String>,
-    /// Tables and partitions that seem to have lost rows, and the end of the log at that time. The log up to there may explain it.
-    suspects: Option<(Vec<(usize, u32)>, Lsn)>,
+    /// What the last inspection suspected of tables, by their OIDs, and the end of the log at that time.
+    suspects: Option<(Vec<(u32, Suspicion)>, Lsn)>,
     /// The table whose definition came last, if it is partitioned. That of a changed partition follows it.
-    announced_root: Option<usize>,
+    announced_root: Option<u32>,
     domains: Domains,
     copy: Option<FirstCopy>,
-    /// Definitions that are checked when a change needs them. Those of partitions may never be needed.
+    /// The last definition of each relation, which is checked when a change needs it. The stream does not repeat it for a table that
+    /// joins later.
     announced: HashMap<u32, Relation>,
-    /// Positions in `tables`, by OID.
-    bound: HashMap<u32, usize>,
+    fence: Option<Lsn>,
     /// The position of the last `Commit` event.
     position: Lsn,
     /// The position of the last keepalive between transactions.
@@ -80,47 +84,103 @@ pub(crate) struct SlotCapture {
 }
 
 struct FirstCopy {
+    /// The query and the width of each table.
+    queries: Vec<(String, usize)>,
     table: usize,
     reader: Option<ResultReader>,
 }
 
 impl SlotCapture {
+    /// Replaces the slot, and begins with a copy.
     pub(crate) async fn start(
         context: &Context,
         server: &Options,
         spec: &CaptureSpec,
         tables: &[RemoteTable],
-        stored: Option<&str>,
     ) -> Result<SlotCapture> {
         let mut connection = Connection::open_replication(context, server).await?;
-        let position = match stored {
-            Some(stored) => {
-                let position: Lsn = stored.parse()?;
-                slot::claim_slot(&mut connection, &spec.slot, position).await?;
-                position
-            }
-            None => slot::create_slot(&mut connection, &spec.slot).await?,
-        };
-        let published = match_tables(list_published(&mut connection, spec).await?, tables)?;
-        let mut lines = stored.unwrap_or_default().lines();
-        let checksum = lines.next().and_then(|line| line.split_once(' ')).map(|(_, checksum)| checksum);
-        if checksum.is_some_and(|checksum| checksum != compute_checksum(&published).to_string()) {
-            let message = "a published table was replaced, or has a different row filter";
-            return Err(Error::new(SCHEMA_CHANGED, message).hint(RESTART_HINT));
+        let timeline = slot::find_timeline(&mut connection).await?;
+        let position = slot::create_slot(&mut connection, &spec.slot).await?;
+        let (mut all, mut published) = (list_published(&mut connection, spec).await?, Vec::new());
+        for table in tables {
+            let found = all.iter().position(|entry| is_same_table(&entry.table.name, &table.name));
+            let entry = found.map(|at| all.swap_remove(at));
+            let entry = entry.filter(|entry| columns::check_description(table, &entry.table).is_ok());
+            let message = "a table has changed while the copy began";
+            let entry = entry.ok_or_else(|| Error::new(SqlState::SERIALIZATION_FAILURE, message))?;
+            // Locks the table now: after a rewrite it would look empty to the snapshot.
+            connection.query(&format!("{} LIMIT 0", entry.write_select())).await?;
+            published.push(entry);
         }
-        let (baseline, first_inspection) = match lines.next().and_then(|text| Baseline::decode(text, tables.len())) {
-            Some(baseline) => (baseline, Duration::ZERO),
-            None => (Baseline::load(&mut connection, spec, &published).await?, INSPECTION_INTERVAL),
+        let mut baseline = Baseline::load(&mut connection, spec, &published).await?;
+        baseline.timeline = timeline;
+        let mut capture = SlotCapture::new(context, server, spec, connection, position, baseline).await?;
+        let followed =
+            published.iter().enumerate().map(|(number, entry)| Followed::new(number, &tables[number], entry));
+        let queries = published.iter().map(|entry| (entry.write_select(), entry.table.columns.len())).collect();
+        (capture.tables, capture.copy) = (followed.collect(), Some(FirstCopy { queries, table: 0, reader: None }));
+        capture.next_inspection += INSPECTION_INTERVAL;
+        Ok(capture)
+    }
+
+    pub(crate) async fn resume(
+        context: &Context,
+        server: &Options,
+        spec: &CaptureSpec,
+        tables: &[(RemoteTable, RemoteIds)],
+        stored: &str,
+    ) -> Result<SlotCapture> {
+        let (mut connection, position) = (Connection::open_replication(context, server).await?, stored.parse()?);
+        slot::claim_slot(&mut connection, &spec.slot, position).await?;
+        let published = list_published(&mut connection, spec).await?;
+        let find_entry = |(table, ids): &(RemoteTable, RemoteIds)| match ids.table {
+            Some(oid) => published.iter().find(|entry| entry.oid == oid),
+            None => published.iter().find(|entry| is_same_table(&entry.table.name, &table.name)),
         };
+        let entries: Vec<Option<&Published>> = tables.iter().map(find_entry).collect();
+        let mut baseline = Baseline::restore(&mut connection, spec, stored, &entries).await?;
+        baseline.timeline = slot::check_timeline(&mut connection, baseline.timeline, position).await?;
+        let mut capture = SlotCapture::new(context, server, spec, connection, position, baseline).await?;
+        for (number, ((known, ids), entry)) in tables.iter().zip(entries).enumerate() {
+            // A table that is no longer published may still have changes in the log.
+            let oid = ids.table.or(entry.map(|entry| entry.oid)).filter(|oid| capture.baseline.has_table(*oid));
+            let Some(oid) = oid else {
+                let error = report_schema_change(&known.name, "was removed or replaced, or has a different row filter");
+                capture.events.push(Event::Detach { table: number, error, has_lost_partition: false });
+                continue;
+            };
+            let (known, numbers) = (known.clone(), ids.columns.clone());
+            let is_partitioned = entry.is_some_and(|entry| entry.is_partitioned);
+            capture.tables.push(Followed {
+                number,
+                oid,
+                known,
+                numbers,
+                is_partitioned,
+                is_joining: false,
+                is_bound: false,
+            });
+        }
+        capture.baseline.retain_tables(|oid| capture.tables.iter().any(|table| table.oid == oid));
+        Ok(capture)
+    }
+
+    async fn new(
+        context: &Context,
+        server: &Options,
+        spec: &CaptureSpec,
+        mut connection: Connection,
+        position: Lsn,
+        baseline: Baseline,
+    ) -> Result<SlotCapture> {
         let domains = Domains::load(&mut connection).await?;
         let log_end = slot::find_log_end(&mut connection).await?;
-        let mut capture = SlotCapture {
+        Ok(SlotCapture {
             context: context.clone(),
             server: server.clone(),
             spec: spec.clone(),
             stream: Stream::new(connection, context, position, log_end),
-            tables: tables.to_vec(),
-            published,
+            tables: Vec::new(),
             baseline,
             position_suffix: None,
             suspects: None,
@@ -128,55 +188,29 @@ impl SlotCapture {
             domains,
             copy: None,
             announced: HashMap::new(),
-            bound: HashMap::new(),
+            fence: None,
             position,
             idle_position: position,
             is_in_transaction: false,
             next_idle_commit: Instant::now(),
-            next_inspection: Instant::now() + first_inspection,
+            next_inspection: Instant::now(),
             events: Vec::new(),
             failure: None,
-        };
-        if stored.is_none() {
-            capture.prepare_copy().await?;
-        }
-        Ok(capture)
-    }
-
-    async fn prepare_copy(&mut self) -> Result<()> {
-        for table in 0..self.tables.len() {
-            // Locks the table now: after a rewrite it would look empty to the snapshot.
-            self.stream.connection.query(&format!("{} LIMIT 0", self.published[table].write_select())).await?;
-            let actual = &self.published[table].table;
-            columns::check_columns(&self.tables[table], &actual.columns)?;
-            columns::check_key(&self.tables[table], &actual.key)?;
-            let added = actual.columns[self.tables[table].columns.len()..].to_vec();
-            let defaults = vec![Cell::Null; added.len()];
-            self.add_columns(table, added, defaults);
-        }
-        self.copy = Some(FirstCopy { table: 0, reader: None });
-        Ok(())
-    }
-
-    fn add_columns(&mut self, table: usize, columns: Vec<RemoteColumn>, defaults: Vec<Cell>) {
-        if !columns.is_empty() {
-            self.tables[table].columns.extend(columns.iter().cloned());
-            self.events.push(Event::AddColumns { table, columns, defaults });
-        }
+        })
     }
 
     async fn continue_copy(&mut self, mut copy: FirstCopy, wait: Duration) -> Result<()> {
         let connection = &mut self.stream.connection;
-        while let Some(published) = self.published.get(copy.table) {
+        while let Some((query, width)) = copy.queries.get(copy.table) {
             if copy.reader.is_none() {
-                connection.start_query(&published.write_select()).await?;
+                connection.start_query(query).await?;
             }
-            let reader = copy.reader.get_or_insert_with(|| ResultReader::new(published.table.columns.len()));
+            let reader = copy.reader.get_or_insert_with(|| ResultReader::new(*width));
             let chunk = reader.read_chunk(connection, wait).await?;
             self.events.extend(chunk.map(|chunk| Event::Copy { table: copy.table, chunk }));
             let is_finished = reader.is_finished;
             if is_finished {
-                copy = FirstCopy { table: copy.table + 1, reader: None };
+                (copy.table, copy.reader) = (copy.table + 1, None);
             }
             if !is_finished || !self.events.is_empty() {
                 self.copy = Some(copy);
@@ -199,8 +233,15 @@ impl SlotCapture {
         if is_due && !self.is_in_transaction {
             self.inspect_source().await?;
         }
+        if self.fence.is_some() || self.suspects.is_some() {
+            // The reply tells how far the server has read, even if it has nothing to send.
+            self.stream.send_status(true).await?;
+        }
         let (start, mut bytes) = (Instant::now(), 0);
         while bytes < CHUNK_BYTES && self.events.len() < CHUNK_ROWS {
+            if self.pass_fence() {
+                return Ok(());
+            }
             let deadline = if self.events.is_empty() { start + wait } else { start };
             match self.stream.receive(deadline).await? {
                 Some(Frame::Record(record)) => {
@@ -222,6 +263,25 @@ impl SlotCapture {
         Ok(())
     }
 
+    async fn find_fence(&mut self) -> Result<()> {
+        let (context, server) = (&self.context, &self.server);
+        let lookup = async { slot::find_committed_end(&mut Connection::open_reader(context, server).await?).await };
+        self.fence = Some(self.stream.keep_alive_during(lookup).await??);
+        Ok(())
+    }
+
+    /// Returns whether the fence has just been reached.
+    fn pass_fence(&mut self) -> bool {
+        let reached = self.position.max(self.idle_position);
+        if self.fence.take_if(|fence| reached >= *fence && !self.is_in_transaction).is_none() {
+            return false;
+        }
+        self.tables.iter_mut().for_each(|table| table.is_joining = false);
+        self.push_commit(reached, None);
+        self.events.push(Event::Fence);
+        true
+    }
+
     /// Lets the slot move while only other tables change.
     fn commit_idle_position(&mut self, is_urgent: bool) {
         let is_due = is_urgent || Instant::now() >= self.next_idle_commit;
@@ -233,7 +293,7 @@ impl SlotCapture {
     fn push_commit(&mut self, position: Lsn, time: Option<i64>) {
         self.position = position;
         self.next_idle_commit = Instant::now() + IDLE_COMMIT_INTERVAL;
-        let write_suffix = || format!("{}\n{}", compute_checksum(&self.published), self.baseline.encode());
+        let write_suffix = || format!("{}\n{}", self.baseline.compute_checksum(), self.baseline.encode());
         let suffix = self.position_suffix.get_or_insert_with(write_suffix);
         self.events.push(Event::Commit { position: format!("{position} {suffix}"), time });
     }
@@ -253,66 +313,22 @@ impl SlotCapture {
             }
             Record::Relation(relation) => {
                 self.next_inspection = self.next_inspection.min(Instant::now() + INSPECTION_DELAY);
-                let table = self.published.iter().position(|entry| entry.oid == relation.oid);
-                if let (None, Some(root)) = (table, self.announced_root) {
-                    self.edit_baseline().mark_used(root, relation.oid);
-                }
-                self.announced_root = table.filter(|table| self.published[*table].is_partitioned);
-                self.bound.remove(&relation.oid);
-                self.announced.insert(relation.oid, relation);
+                self.announce_relation(relation);
             }
             Record::Change(change) => {
-                let table = self.bind_relation(change.relation).await?;
-                self.events.push(change.into_event(table, &self.tables[table])?);
+                if let Some(at) = self.bind_relation(change.relation).await? {
+                    self.events.push(change.into_event(self.tables[at].number, &self.tables[at].known)?);
+                }
             }
             Record::Truncate(relations) => {
-                for relation in relations {
-                    let table = self.bind_relation(relation).await?;
-                    self.edit_baseline().mark_truncated(table);
-                    self.events.push(Event::Truncate { table });
+                for oid in relations {
+                    self.edit_baseline().mark_truncated(oid);
+                    let at = self.bind_relation(oid).await?;
+                    self.events.extend(at.map(|at| Event::Truncate { table: self.tables[at].number }));
                 }
             }
             Record::Ignored => {}
         }
-        Ok(())
-    }
-
-    /// Returns the receiver's table for a remote one, after adding any new columns.
-    async fn bind_relation(&mut self, oid: u32) -> Result<usize> {
-        if let Some(table) = self.bound.get(&oid) {
-            return Ok(*table);
-        }
-        let relation = self.announced.remove(&oid).ok_or_else(|| report_bad_response("a change has no table"))?;
-        let table = self.tables.iter().position(|table| is_same_table(&table.name, &relation.name));
-        let table = table.ok_or_else(|| report_schema_change(&relation.name, "is new in the publication"))?;
-        if self.published[table].oid != oid {
-            return Err(report_schema_change(&relation.name, "was replaced by another table"));
-        }
-        columns::check_columns(&self.tables[table], &describe_columns(&relation, &self.domains))?;
-        if let Some(key) = &relation.key {
-            columns::check_key(&self.tables[table], key)?;
-        }
-        if relation.columns.len() > self.tables[table].columns.len() {
-            self.follow_new_columns(table, &relation).await?;
-        }
-        self.bound.insert(oid, table);
-        Ok(table)
-    }
-
-    async fn follow_new_columns(&mut self, table: usize, relation: &Relation) -> Result<()> {
-        let known = self.tables[table].columns.len();
-        let (context, server, spec, published) = (&self.context, &self.server, &self.spec, &self.published[table]);
-        let lookup = async move {
-            let mut connection = Connection::open_reader(context, server).await?;
-            let mut defaults = Vec::new();
-            for (name, _) in &relation.columns[known..] {
-                defaults.push(columns::find_default(&mut connection, published, &spec.publications, name).await?);
-            }
-            Ok::<_, Error>((Domains::load(&mut connection).await?, defaults))
-        };
-        let (domains, defaults) = self.stream.keep_alive_during(lookup).await??;
-        self.add_columns(table, describe_columns(relation, &domains).split_off(known), defaults);
-        self.domains = domains;
         Ok(())
     }
 }
@@ -345,20 +361,27 @@ impl Capture for SlotCapture {
     fn count_held_bytes(&self) -> Option<u64> {
         Some(self.stream.log_end.0.saturating_sub(self.stream.acknowledged.0))
     }
-}
 
-/// The stream does not report NOT NULL.
-fn describe_columns(relation: &Relation, domains: &Domains) -> Vec<RemoteColumn> {
-    let columns = relation.columns.iter().map(|(name, ty)| RemoteColumn {
-        name: name.clone(),
-        ty: domains.resolve(*ty).map_to_local(),
-        is_nullable: true,
-    });
-    columns.collect()
+    async fn attach(&mut self, number: usize, table: &RemoteTable) -> Result<()> {
+        self.fence = None;
+        self.attach_table(number, table).await
+    }
+
+    fn detach(&mut self, number: usize) {
+        if let Some(table) = self.tables.iter().find(|table| table.number == number) {
+            self.remove_table(table.oid);
+        }
+    }
+
+    async fn set_fence(&mut self) -> Result<()> {
+        // The copy may have followed a change that is not logged.
+        self.next_inspection = Instant::now();
+        self.find_fence().await
+    }
 }
 
 /// `problem` completes a sentence about the table.
 fn report_schema_change(table: &RemoteName, problem: &str) -> Error {
     let message = format!("remote table \"{}.{}\" {problem}", get_schema(table), table.name);
-    Error::new(SCHEMA_CHANGED, message).hint(RESTART_HINT)
+    Error::new(SCHEMA_CHANGED, message)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use sightline_connectors::database::{CaptureSpec, RemoteName, RemoteTable};
+use sightline_connectors::database::{CaptureSpec, RemoteIds, RemoteName, RemoteTable, Surveyed};
 use sightline_connectors::failure::report_bad_response;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -10,9 +10,12 @@ use super::report_schema_change;
 use crate::catalog::{self, Attribute, Table, get_schema, quote_array, quote_columns, quote_table};
 use crate::connection::Connection;
 
+#[derive(Clone)]
 pub(crate) struct Published {
     pub(crate) table: RemoteTable,
     pub(super) oid: u32,
+    /// The `attnum` of each column.
+    pub(super) numbers: Vec<i16>,
     pub(super) is_partitioned: bool,
     /// A condition in SQL.
     pub(super) row_filter: Option<String>,
@@ -30,6 +33,11 @@ impl Published {
     /// Inheritance children are published separately; partitions are not.
     pub(super) fn write_from(&self) -> String {
         format!("FROM {}{}", if self.is_partitioned { "" } else { "ONLY " }, quote_table(&self.table.name))
+    }
+
+    /// Changes when the table is replaced or gets another row filter, neither of which the log shows.
+    pub(super) fn compute_checksum(&self) -> u32 {
+        crc32fast::hash(format!("{} {}", self.oid, self.row_filter.as_deref().unwrap_or_default()).as_bytes())
     }
 
     pub(super) fn write_select(&self) -> String {
@@ -102,29 +110,40 @@ fn apply_entries(mut table: Table, entries: &[Entry]) -> Result<Published> {
     // A row is sent if any publication accepts it.
     let filters = entries.iter().map(|entry| entry.row_filter.as_ref().map(|filter| format!("({filter})")));
     let row_filter = filters.collect::<Option<Vec<_>>>().map(|filters| filters.join(" OR "));
-    Ok(Published { table: described, oid: table.oid, is_partitioned: table.is_partitioned, row_filter })
+    let numbers = table.attributes.iter().map(|attribute| attribute.number).collect();
+    Ok(Published { table: described, oid: table.oid, numbers, is_partitioned: table.is_partitioned, row_filter })
 }
 
 pub(super) fn is_same_table(left: &RemoteName, right: &RemoteName) -> bool {
     get_schema(left) == get_schema(right) && left.name == right.name
 }
 
-/// Returns the entry of each of the receiver's tables, in their order.
-pub(super) fn match_tables(mut published: Vec<Published>, tables: &[RemoteTable]) -> Result<Vec<Published>> {
-    let take = |table: &RemoteTable| {
-        let found = published.iter().position(|entry| is_same_table(&entry.table.name, &table.name));
-        let found = found.ok_or_else(|| report_schema_change(&table.name, "is no longer published"))?;
-        Ok(published.swap_remove(found))
-    };
-    let matched = tables.iter().map(take).collect::<Result<_>>()?;
-    match published.first() {
-        Some(new) => Err(report_schema_change(&new.table.name, "is new in the publication")),
-        None => Ok(matched),
-    }
+pub(super) async fn find_published(
+    connection: &mut Connection,
+    spec: &CaptureSpec,
+    name: &RemoteName,
+) -> Result<Published> {
+    let found =
+        list_published(connection, spec).await?.into_iter().find(|entry| is_same_table(&entry.table.name, name));
+    found.ok_or_else(|| report_schema_change(name, "is no longer published"))
 }
 
-/// Changes when a table is replaced or gets another row filter. It is stored with the position, since the log shows neither.
-pub(super) fn compute_checksum(published: &[Published]) -> u32 {
-    let describe = |entry: &Published| format!("{} {}", entry.oid, entry.row_filter.as_deref().unwrap_or_default());
-    published.iter().map(|entry| crc32fast::hash(describe(entry).as_bytes())).fold(0, u32::wrapping_add)
+pub(crate) async fn survey_published(connection: &mut Connection, spec: &CaptureSpec) -> Result<Vec<Surveyed>> {
+    let published = list_published(connection, spec).await?;
+    let sql = format!(
+        "SELECT schemaname, tablename FROM pg_publication_tables JOIN pg_publication p USING (pubname)
+         WHERE pubname = ANY ({}) GROUP BY 1, 2 HAVING NOT (bool_or(p.pubdelete) AND bool_or(p.pubtruncate))",
+        quote_array(&spec.publications)
+    );
+    let archives = connection.query(&sql).await?;
+    let describe = |Published { table, oid, numbers, is_partitioned, row_filter: _ }| {
+        let name = (table.name.schema.as_deref(), Some(table.name.name.as_str()));
+        let omits_removals = archives.iter().any(|row| (row.get(0), row.get(1)) == name);
+        Surveyed {
+            ids: RemoteIds { table: Some(oid), columns: numbers },
+            keeps_removed_rows: omits_removals || is_partitioned && spec.keeps_removed_partitions,
+            ..Surveyed::from(table)
+        }
+    };
+    Ok(published.into_iter().map(describe).collect())
 }

@@ -43,7 +43,7 @@ fn sum_totals(database: &Database, snapshot: &TenantSnapshot, kind: ObjectKind) 
         let progress = Progress::load(snapshot, def.id).unwrap_or_default();
         let has_error = def.paused.as_ref().map_or(progress.last_error.is_some(), |paused| paused.reason.is_some());
         let lag = find_lag(database, snapshot.tenant, def.id, &progress).unwrap_or_default();
-        let values = [progress.rows, progress.dead_letters, u64::from(has_error), lag];
+        let values = [progress.rows, progress.dead_letters, u64::from(has_error || progress.has_paused_tables), lag];
         totals.iter_mut().zip(values).for_each(|(total, value)| *total += value);
     }
     totals

@@ -27,7 +27,7 @@ use sightline_types::sql_type::SqlType;
 
 use crate::changes::{Changes, Row};
 use crate::lookup::{Lookup, read_text};
-use crate::subscription::{Extra, authorize_server, show_remote_name};
+use crate::subscription::{authorize_server, show_remote_name};
 use crate::tables::Subscribed;
 
 /// The transaction that becomes one command.
@@ -36,7 +36,6 @@ pub(crate) struct Batch {
     object: Object,
     /// Completes the position of a dead letter, after the table's name.
     origin: String,
-    is_copy: bool,
     /// Copied rows and changes.
     pub(crate) rows: u64,
     dead_letters: u64,
@@ -53,37 +52,21 @@ pub(crate) struct Loader {
 }
 
 impl Batch {
-    /// `position` is the committed one; none for the first copy.
+    /// `position` is the committed one; none for a copy.
     pub(crate) async fn begin(task: &Task, position: Option<&str>) -> Result<Batch> {
         let mut session = task.open_session().await?;
         let transaction = session.transaction();
         (transaction.applies_subscription, transaction.holds_rows) = (true, true);
         authorize_server(&*session.context()?, &task.object)?;
-        let (is_copy, position) = (position.is_none(), position.and_then(|position| position.lines().next()));
+        let position = position.and_then(|position| position.lines().next());
         let origin = position.map_or_else(|| "in the first copy".to_string(), |position| format!("after {position}"));
-        Ok(Batch { session, object: task.object.clone(), origin, is_copy, rows: 0, dead_letters: 0 })
+        Ok(Batch { session, object: task.object.clone(), origin, rows: 0, dead_letters: 0 })
     }
 
-    /// `time` is when the source committed the last transaction.
-    pub(crate) async fn commit(
-        mut self,
-        task: &mut Task,
-        slot: &str,
-        (position, time): (String, Option<i64>),
-        held_bytes: Option<u64>,
-    ) -> Result<()> {
-        let now_us = task.database.engine.clock().now_us();
-        let lag_us = Some(time.map_or(0, |time| now_us.saturating_sub(time).max(0)));
-        let progress = Progress {
-            position: Some(position),
-            extra: Extra { slot: slot.to_string(), lag_us, ..Extra::default() }.encode(),
-            rows: task.progress.rows + self.rows,
-            dead_letters: task.progress.dead_letters + self.dead_letters,
-            lag: held_bytes,
-            source_time: time.or(task.progress.source_time),
-            copied_at: if self.is_copy { Some(now_us) } else { task.progress.copied_at },
-            ..Progress::default()
-        };
+    /// Commits with `progress`, to which it adds its counts.
+    pub(crate) async fn commit(mut self, task: &mut Task, mut progress: Progress) -> Result<()> {
+        progress.rows += self.rows;
+        progress.dead_letters += self.dead_letters;
         task.commit(&mut self.session, progress).await
     }
 
@@ -92,6 +75,10 @@ impl Batch {
         let ctx = self.session.context()?;
         authorize(&ctx.identity, Action::ChangeTable(subscribed.find_table(&ctx.snapshot.catalog)?))?;
         Ok(ctx)
+    }
+
+    pub(crate) fn has_rows(&mut self, subscribed: &Subscribed) -> Result<bool> {
+        Ok(has_rows(&*self.session.context()?, subscribed))
     }
 
     pub(crate) fn truncate(&mut self, subscribed: &Subscribed) -> Result<()> {
@@ -190,8 +177,13 @@ impl Batch {
     }
 
     /// Takes the changes of each table. Referenced tables come first, so that a new row of an erased person is known as such
-    /// before the rows that refer to it.
-    pub(crate) async fn apply_all(&mut self, tables: &[Subscribed], changes: &mut [Changes]) -> Result<()> {
+    /// before the rows that refer to it. After an error, `current` is the table that had it.
+    pub(crate) async fn apply_all(
+        &mut self,
+        tables: &[Subscribed],
+        changes: &mut [Changes],
+        current: &mut Option<usize>,
+    ) -> Result<()> {
         let catalog = self.session.write_context()?.snapshot.catalog.clone();
         let mut pending = Vec::from_iter((0..tables.len()).filter(|at| !changes[*at].is_empty()));
         while !pending.is_empty() {
@@ -200,8 +192,10 @@ impl Batch {
                 !keys.any(|key| pending.iter().any(|other| other != at && tables[*other].id == key.references))
             };
             let next = pending.remove(pending.iter().position(is_ready).unwrap_or(0));
+            *current = Some(next);
             Box::pin(self.apply_changes(&tables[next], std::mem::take(&mut changes[next]))).await?;
         }
+        *current = None;
         Ok(())
     }
 

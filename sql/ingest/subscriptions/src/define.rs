@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use sightline_connectors::database::RemoteName;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::Allowed;
 use sightline_context::catalog::objects::schema_name;
@@ -11,14 +12,17 @@ use sightline_foreign::server::{Remote, Server, check_usage};
 use sightline_lifecycle::runner::{Cleanup, Progress};
 use sightline_session::dead_letters;
 use sightline_session::session::Session;
-use sightline_storage::catalog::{ObjectKind, TenantCatalog};
+use sightline_session::statement::names;
+use sightline_storage::catalog::{ObjectDef, ObjectKind, TenantCatalog};
 use sightline_storage::command::Op;
-use sightline_syntax::parser::object::{Clauses, object_name};
+use sightline_syntax::parser::object::{Clauses, Name, object_name};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 
+use crate::options::SCHEMA_OPTION;
+use crate::stopped::{State, Stopped};
 use crate::subscription::{
-    Extra, SCHEMA_OPTION, authorize_server, build_spec, find_server, find_stored_server, list_remote_tables, name_slot,
+    Extra, authorize_server, build_spec, find_server, find_stored_server, list_remote_tables, name_slot,
 };
 use crate::tables::{self, Subscribed};
 
@@ -34,9 +38,6 @@ pub(crate) fn check_definition(ctx: &QueryContext, object: &mut Object) -> Resul
     let catalog = &ctx.snapshot.catalog;
     let server = choose_server(catalog, object)?;
     build_spec(&ctx.snapshot, object)?;
-    if object.option(SCHEMA_OPTION) == Some("") {
-        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "option \"schema\" must not be empty"));
-    }
     if let Some(table) =
         object.clauses.data.find_dead_letter_table().and_then(|table| catalog.table(TableId(table.oid)))
     {
@@ -63,7 +64,7 @@ fn choose_server(catalog: &TenantCatalog, object: &Object) -> Result<Server> {
         .hint("Change the options of the server, or drop the subscription and create another."))
 }
 
-/// Creates the tables of a new subscription. One that now covers other tables starts again with a copy.
+/// Creates the tables of a new subscription. One with other publications or another schema starts again with a copy.
 pub(crate) async fn finish_definition(
     session: &mut Session,
     allowed: Allowed,
@@ -73,8 +74,11 @@ pub(crate) async fn finish_definition(
     let ctx = session.context()?;
     if let Some(old) = old {
         let (before, now) = (&old.clauses.data, &object.clauses.data);
-        let has_same_tables = before.publications == now.publications && before.tables == now.tables;
-        if old.option(SCHEMA_OPTION) != object.option(SCHEMA_OPTION) || !has_same_tables {
+        let (old_tables, new_tables) = (before.tables.iter().flatten(), Vec::from_iter(now.tables.iter().flatten()));
+        // The same table in another database needs the copy of the old one.
+        let is_moved = |old: &Name| !new_tables.contains(&old) && new_tables.iter().any(|new| new.last() == old.last());
+        let has_same_source = before.publications == now.publications && !old_tables.into_iter().any(is_moved);
+        if old.option(SCHEMA_OPTION) != object.option(SCHEMA_OPTION) || !has_same_source {
             let progress = Progress { position: None, ..Progress::load(&ctx.snapshot, object.def.id)? };
             progress.store(session, allowed, object.def.id)?;
         }
@@ -82,8 +86,8 @@ pub(crate) async fn finish_definition(
     }
     let server = authorize_server(&ctx, object)?;
     let (remote, spec) = (Remote::open(&ctx, &server)?, build_spec(&ctx.snapshot, object)?);
-    let remote_tables = ctx.limits.race(Box::pin(list_remote_tables(&remote, &spec))).await??;
-    Box::pin(tables::adapt_tables(session, object, remote_tables, &[])).await?;
+    let remote_tables = ctx.limits.race(Box::pin(list_remote_tables(&remote, object, &spec, true))).await??;
+    Box::pin(tables::adapt_tables(session, object, &remote_tables, &mut Extra::default())).await?;
     let def = tables::note_dependencies(&session.context()?.snapshot.catalog, object, &server)?;
     session.apply(allowed, vec![Op::PutObject(def)])
 }
@@ -93,8 +97,50 @@ pub(crate) fn restart(progress: &mut Progress, at: Option<i64>) -> Result<()> {
         return Err(Error::unsupported("a subscription cannot restart at a time")
             .hint("RESTART without AT copies the tables again."));
     }
-    progress.position = None;
+    let extra = Extra { stopped: Vec::new(), ..Extra::read(progress) };
+    *progress = extra.write(Progress { position: None, ..progress.clone() });
     Ok(())
+}
+
+/// A name is that of a copy, or else of a remote table.
+pub(crate) fn restart_tables(
+    ctx: &QueryContext,
+    object: &Object,
+    progress: &mut Progress,
+    names: &[Name],
+) -> Result<()> {
+    let (tables, mut extra) = (Subscribed::list(&ctx.snapshot.catalog, object.def.id)?, Extra::read(progress));
+    let mut known = Vec::from_iter(tables.iter().map(|table| table.remote.name.clone()));
+    known.extend(extra.stopped.iter().map(Stopped::to_remote_name));
+    for name in names {
+        let local = names::table(ctx, &object_name(name)).ok();
+        let copied = tables.iter().find(|table| local.as_ref().is_some_and(|local| local.id == table.id));
+        let found = copied.map(|table| &table.remote.name).or_else(|| known.iter().find(|known| is_named(known, name)));
+        let found = found.ok_or_else(|| {
+            let message = format!("subscription \"{}\" has no table \"{}\"", object.def.name, name.join("."));
+            Error::new(SqlState::UNDEFINED_TABLE, message)
+        })?;
+        extra.stop_table(found, State::Requested, None, ctx.now_us);
+    }
+    *progress = extra.write(progress.clone());
+    Ok(())
+}
+
+fn is_named(remote: &RemoteName, name: &Name) -> bool {
+    match name.as_slice() {
+        [name] => remote.name == *name,
+        [schema, name] => remote.schema.as_ref() == Some(schema) && remote.name == *name,
+        _ => false,
+    }
+}
+
+pub(crate) fn resume_tables(ctx: &QueryContext, def: &ObjectDef) -> Result<Option<Progress>> {
+    let progress = Progress::load(&ctx.snapshot, def.id)?;
+    let (mut extra, mut has_changed) = (Extra::read(&progress), false);
+    for stopped in extra.stopped.iter_mut().filter(|stopped| matches!(stopped.state, State::Paused | State::Blocked)) {
+        (stopped.state, stopped.reason, has_changed) = (State::Due, None, true);
+    }
+    Ok(has_changed.then(|| extra.write(progress)))
 }
 
 /// A restored subscription has no slot, so it needs no position. It finds its tables by name.
@@ -107,7 +153,8 @@ pub(crate) fn export_progress(ctx: &QueryContext, object: &Object, progress: &mu
     dumped_tables.sort();
     dumped_tables.dedup();
     (progress.position, progress.lag) = (None, None);
-    progress.extra = Extra { dumped_tables, ..Extra::default() }.encode();
+    progress.tables_copied_at.clear();
+    *progress = Extra { dumped_tables, ..Extra::default() }.write(progress.clone());
     Ok(())
 }
 

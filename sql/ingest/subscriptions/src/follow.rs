@@ -1,23 +1,29 @@
 //! Follows the source: the first copy, then batches of whole transactions.
 
+mod first_copy;
+mod recopy;
+
 use std::time::Duration;
 
 use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event};
-use sightline_connectors::failure::report_bad_response;
+use sightline_connectors::failure::{Reaction, SCHEMA_CHANGED, choose_reaction, is_row_error, report_bad_response};
 use sightline_connectors::memory::Reservation;
-use sightline_context::derived::record_dropped_senders;
 use sightline_foreign::server::{Remote, Server};
-use sightline_lifecycle::runner::Task;
-use sightline_storage::command::Op;
-use sightline_types::error::Result;
+use sightline_lifecycle::runner::{Progress, Task};
+use sightline_types::error::{Error, Result, SqlState};
 use tokio::time::{Instant, timeout};
 
-use crate::batch::{Batch, Loader};
+use self::recopy::{Agenda, Recopy};
+use crate::batch::Batch;
 use crate::changes::Changes;
-use crate::subscription::{Extra, authorize_server, build_spec, find_position, list_remote_tables, show_remote_name};
-use crate::tables::{self, Subscribed};
+use crate::options::Options;
+use crate::subscription::{Extra, authorize_server, build_spec, find_position, show_remote_name};
+use crate::survey::list_known;
+use crate::tables::Subscribed;
 
 const READ_WAIT: Duration = Duration::from_secs(1);
+/// While a table is copied, whose end no event announces.
+const READ_WAIT_COPYING: Duration = Duration::from_millis(100);
 const READ_WAIT_MIN: Duration = Duration::from_millis(10);
 /// After a commit, changes gather for as long as it took, within these bounds. Batches thus grow with the load.
 const GATHER_MIN: Duration = Duration::from_millis(100);
@@ -35,65 +41,61 @@ const EVENT_BYTES: usize = 256;
 pub(crate) async fn run(task: &mut Task) -> Result<()> {
     let ctx = task.open_session().await?.context()?;
     let (server, spec) = (authorize_server(&ctx, &task.object)?, build_spec(&ctx.snapshot, &task.object)?);
-    let (remote, tables) = (Remote::open(&ctx, &server)?, Subscribed::list(&ctx.snapshot.catalog, task.object.def.id)?);
+    let (remote, options) = (Remote::open(&ctx, &server)?, Options::read(&task.object)?);
     // Its snapshot would keep old parts on disk.
     drop(ctx);
-    let position = find_position(&task.progress, &spec.slot).map(str::to_string);
-    if position.is_none() && Box::pin(adapt_tables(task, &server, &remote, &spec)).await? {
-        return Ok(());
-    }
-    let described = tables.iter().map(|table| table.remote.clone()).collect::<Vec<_>>();
-    let start = remote.wrapper.start_capture(&remote.context, &remote.options, &spec, &described, position.as_deref());
-    let mut capture = remote.call_unthrottled(start).await?;
     let mut follower = Follower {
         task,
-        slot: spec.slot,
-        changes: tables.iter().map(|_| Changes::default()).collect(),
-        tables,
+        server,
         memory: remote.context.memory.open_reservation(),
-        batch: None,
+        remote,
+        spec,
+        options,
+        tables: Vec::new(),
+        is_followed: Vec::new(),
+        detached: Vec::new(),
+        agenda: Agenda::new(),
+        recopy: None,
         open: Vec::new(),
         open_bytes: 0,
+        changes: Vec::new(),
         merged_bytes: 0,
         merged_count: 0,
+        batch: None,
         is_partial: false,
         end: None,
+        written: None,
+        altered: None,
     };
-    let followed = async {
-        let rest = match position {
-            Some(_) => Some(Vec::new()),
-            None => Box::pin(follower.copy_tables(capture.as_mut())).await?,
-        };
-        match rest {
-            Some(events) => Box::pin(follower.follow_changes(capture.as_mut(), events)).await,
-            None => Ok(()),
-        }
-    };
-    followed.await.map_err(|error| remote.options.redact(error))
+    let followed = Box::pin(follower.follow_source()).await;
+    followed.map_err(|error| follower.remote.options.redact(error))
 }
 
-/// Commits apart from the copy, which any other change of the catalog would otherwise abort. Returns whether anything changed.
-async fn adapt_tables(task: &mut Task, server: &Server, remote: &Remote, spec: &CaptureSpec) -> Result<bool> {
-    let remote_tables = list_remote_tables(remote, spec).await?;
-    let (mut batch, progress) = (Batch::begin(task, None).await?, task.progress.clone());
-    let dumped = Extra::read(&progress).dumped_tables;
-    if !tables::adapt_tables(&mut batch.session, &task.object, remote_tables, &dumped).await? {
-        return Ok(false);
-    }
-    let ctx = batch.session.context()?;
-    let def = tables::note_dependencies(&ctx.snapshot.catalog, &task.object, server)?;
-    if task.object.def.named.iter().any(|oid| !def.named.contains(oid)) {
-        // The dead letters of a released table keep its protection, as if the subscription had been dropped.
-        batch.session.transaction().push(record_dropped_senders(&ctx, &[Op::DropObject(def.id)]), 0, None)?;
-    }
-    drop(ctx);
-    task.redefine(&mut batch.session, progress, def).await.map(|()| true)
+/// Whether trying again would meet the same error.
+pub(crate) fn needs_person(error: &Error) -> bool {
+    choose_reaction(error) == Reaction::Pause
+        || is_row_error(error)
+        || error.code() == SqlState::DEPENDENT_OBJECTS_STILL_EXIST
+}
+
+/// Makes the task start again from what it has committed, without reporting anything.
+fn interrupt_task() -> Error {
+    Error::new(SqlState::SERIALIZATION_FAILURE, "the tables of the subscription have changed")
 }
 
 struct Follower<'a> {
     task: &'a mut Task,
-    slot: String,
+    server: Server,
+    remote: Remote,
+    spec: CaptureSpec,
+    options: Options,
+    /// By their numbers in the capture. A table gets another for each copy.
     tables: Vec<Subscribed>,
+    is_followed: Vec<bool>,
+    /// The numbers that are no longer followed, until the capture has been told.
+    detached: Vec<usize>,
+    agenda: Agenda,
+    recopy: Option<Recopy>,
     /// Counts the events that are in memory.
     memory: Box<dyn Reservation>,
     /// The events of the transaction that is arriving.
@@ -108,40 +110,46 @@ struct Follower<'a> {
     is_partial: bool,
     /// The position and time of the last merged transaction.
     end: Option<(String, Option<i64>)>,
+    /// The table whose rows are being written, or whose columns are being altered, and so the cause of an error.
+    written: Option<usize>,
+    altered: Option<usize>,
 }
 
 impl Follower<'_> {
-    /// Replaces the rows of all tables in one commit. Returns the events after it, or none if the source has new columns.
-    async fn copy_tables(&mut self, capture: &mut dyn Capture) -> Result<Option<Vec<Event>>> {
-        let mut batch = Batch::begin(self.task, None).await?;
-        self.tables.iter().try_for_each(|table| batch.truncate(table))?;
-        let mut current: Option<(usize, Loader)> = None;
-        loop {
-            let mut events = capture.read(READ_WAIT).await?.into_iter();
-            while let Some(event) = events.next() {
-                let next = if let Event::Copy { table, .. } = &event { Some(*table) } else { None };
-                if let Some((_, loader)) = current.take_if(|(table, _)| Some(*table) != next) {
-                    batch.close_loader(loader).await?;
-                }
-                match event {
-                    Event::Copy { table, chunk } => {
-                        self.memory.resize(chunk.count_bytes())?;
-                        let (_, loader) = match &mut current {
-                            Some(current) => current,
-                            empty => empty.insert((table, batch.open_loader(&self.tables[table])?)),
-                        };
-                        batch.rows += chunk.count_rows() as u64;
-                        Box::pin(batch.load_chunk(loader, chunk)).await?;
-                    }
-                    Event::Commit { position, time } => {
-                        batch.commit(self.task, &self.slot, (position, time), None).await?;
-                        self.acknowledge(capture).await?;
-                        return Ok(Some(events.collect()));
-                    }
-                    Event::AddColumns { .. } => return Ok(None),
-                    _ => return Err(report_bad_response("a change precedes the end of the first copy")),
-                }
-            }
+    async fn follow_source(&mut self) -> Result<()> {
+        let started = match find_position(&self.task.progress, &self.spec.slot).map(str::to_string) {
+            Some(position) => Some((self.resume_capture(&position).await?, Vec::new())),
+            None => Box::pin(self.copy_all()).await?,
+        };
+        let Some((mut capture, events)) = started else { return Ok(()) };
+        match Box::pin(self.follow_changes(capture.as_mut(), events)).await {
+            Ok(()) => Ok(()),
+            Err(error) => Err(self.confine_error(error).await),
+        }
+    }
+
+    async fn resume_capture(&mut self, position: &str) -> Result<Box<dyn Capture>> {
+        let extra = Extra::read(&self.task.progress);
+        for table in list_known(self.task)?.into_iter().filter(|table| extra.find_stopped(&table.remote.name).is_none())
+        {
+            self.follow_table(table);
+        }
+        let (remote, tables) =
+            (&self.remote, Vec::from_iter(self.tables.iter().map(|t| (t.remote.clone(), t.ids.clone()))));
+        let resume = remote.wrapper.resume_capture(&remote.context, &remote.options, &self.spec, &tables, position);
+        remote.call_unthrottled(resume).await
+    }
+
+    fn follow_table(&mut self, table: Subscribed) {
+        self.tables.push(table);
+        self.is_followed.push(true);
+        self.changes.push(Changes::default());
+    }
+
+    /// Its events that have arrived and are not merged yet are void too.
+    fn unfollow_table(&mut self, number: usize) {
+        if std::mem::take(&mut self.is_followed[number]) {
+            self.detached.push(number);
         }
     }
 
@@ -155,7 +163,8 @@ impl Follower<'_> {
                 for event in events {
                     self.receive(event).await?;
                 }
-                self.memory.resize(self.open_bytes + self.merged_bytes)?;
+                let recopy_bytes = self.recopy.as_ref().map_or(0, |recopy| recopy.held_bytes);
+                self.memory.resize(self.open_bytes + self.merged_bytes + recopy_bytes)?;
                 let start = Instant::now();
                 if self.can_commit() && (start >= next_commit || self.batch.is_some()) {
                     self.commit(held_bytes).await?;
@@ -164,11 +173,13 @@ impl Follower<'_> {
                 Ok(())
             };
             keep_alive(capture, &committed, Box::pin(work)).await?;
+            Box::pin(self.advance_copies(capture)).await?;
             if is_idle && self.end.is_none() || self.task.progress.position.as_ref() != Some(&committed) {
                 self.acknowledge(capture).await?;
             }
             let remaining = next_commit.saturating_duration_since(Instant::now()).max(READ_WAIT_MIN);
-            events = match capture.read(if self.can_commit() { remaining } else { READ_WAIT }).await {
+            let wait = if self.recopy.is_some() { READ_WAIT_COPYING } else { READ_WAIT };
+            events = match capture.read(if self.can_commit() { remaining } else { wait }).await {
                 Ok(events) => events,
                 // The transactions before a pause are applied.
                 Err(error) if self.can_commit() => return self.commit(held_bytes).await.and(Err(error)),
@@ -190,12 +201,24 @@ impl Follower<'_> {
     }
 
     async fn receive(&mut self, event: Event) -> Result<()> {
-        if let Event::Commit { position, time } = event {
-            self.merge_open().await?;
-            let time = time.or(self.end.as_ref().and_then(|(_, time)| *time));
-            (self.end, self.is_partial) = (Some((position, time)), false);
-            return Ok(());
-        }
+        let event = match event {
+            Event::Commit { position, time } => {
+                self.merge_open().await?;
+                let time = time.or(self.end.as_ref().and_then(|(_, time)| *time));
+                (self.end, self.is_partial) = (Some((position, time)), false);
+                return Ok(());
+            }
+            Event::Detach { table, error, has_lost_partition } if self.is_followed.get(table) == Some(&true) => {
+                return Box::pin(self.detach_table(table, error, has_lost_partition)).await;
+            }
+            Event::Detach { .. } => return Ok(()),
+            Event::TablesChanged => {
+                self.agenda.request_survey();
+                return Ok(());
+            }
+            Event::Fence => return Box::pin(self.pass_fence()).await,
+            change => change,
+        };
         self.open_bytes += measure_event(&event);
         self.open.push(event);
         if self.open_bytes > OPEN_BYTES_MAX {
@@ -209,41 +232,73 @@ impl Follower<'_> {
     }
 
     async fn merge_open(&mut self) -> Result<()> {
-        self.merged_bytes += std::mem::take(&mut self.open_bytes);
+        self.open_bytes = 0;
         for event in std::mem::take(&mut self.open) {
-            match event {
-                Event::Upsert { table, old_key, row } => {
-                    let remote = &self.tables[table].remote;
-                    check_width(&row, remote.columns.len())?;
-                    old_key.iter().try_for_each(|key| check_width(key, remote.key.len()))?;
-                    self.changes[table].upsert(&remote.key, old_key, row);
-                    self.merged_count += 1;
-                }
-                Event::Delete { table, key } => {
-                    check_width(&key, self.tables[table].remote.key.len())?;
-                    self.changes[table].delete(key);
-                    self.merged_count += 1;
-                }
-                Event::Truncate { table } => self.changes[table].truncate(),
-                Event::Reject { table, raw, error } => {
-                    let (name, mut batch) =
-                        (show_remote_name(&self.tables[table].remote.name), self.take_batch().await?);
-                    batch.reject(&name, vec![(raw, error)]).await?;
-                    self.batch = Some(batch);
-                }
-                Event::AddColumns { table, columns, defaults } => {
-                    let (mut batch, id) = (self.write_merged().await?, self.task.object.def.id);
-                    Box::pin(self.tables[table].add_columns(&mut batch.session, id, columns, &defaults)).await?;
-                    self.batch = Some(batch);
-                }
-                Event::Copy { .. } | Event::Commit { .. } => {
-                    return Err(report_bad_response("copied rows follow the end of the first copy"));
-                }
+            let number = find_table(&event).filter(|number| *number < self.tables.len());
+            let number = number.ok_or_else(|| report_bad_response("an event is out of place among the changes"))?;
+            if self.is_followed[number] {
+                self.merge_event(number, event).await?;
             }
         }
         if self.merged_bytes > MERGED_BYTES_MAX {
             self.batch = Some(self.write_merged().await?);
         }
+        Ok(())
+    }
+
+    async fn merge_event(&mut self, number: usize, event: Event) -> Result<()> {
+        if self.is_copying(number) && spoils_copy(&event) {
+            let name = show_remote_name(&self.tables[number].remote.name);
+            let error = Error::new(SCHEMA_CHANGED, format!("remote table \"{name}\" has changed during its copy"));
+            return Box::pin(self.fail_copy(number, error)).await;
+        }
+        let remote = &self.tables[number].remote;
+        let (changes, bytes) = match self.recopy.as_mut().filter(|recopy| recopy.number == number) {
+            Some(recopy) => (&mut recopy.changes, &mut recopy.held_bytes),
+            None => (&mut self.changes[number], &mut self.merged_bytes),
+        };
+        *bytes += measure_event(&event);
+        match event {
+            Event::Upsert { old_key, row, .. } => {
+                check_width(&row, remote.columns.len())?;
+                old_key.iter().try_for_each(|key| check_width(key, remote.key.len()))?;
+                changes.upsert(&remote.key, old_key, row);
+                self.merged_count += 1;
+            }
+            Event::Delete { key, .. } => {
+                check_width(&key, remote.key.len())?;
+                changes.delete(key);
+                self.merged_count += 1;
+            }
+            Event::Truncate { .. } => changes.truncate(),
+            Event::Reject { raw, error, .. } => Box::pin(self.reject_change(number, raw, error)).await?,
+            other => Box::pin(self.change_columns(number, other)).await?,
+        }
+        Ok(())
+    }
+
+    async fn reject_change(&mut self, number: usize, raw: Vec<u8>, error: Error) -> Result<()> {
+        let (name, mut batch) = (show_remote_name(&self.tables[number].remote.name), self.take_batch().await?);
+        self.written = Some(number);
+        batch.reject(&name, vec![(raw, error)]).await?;
+        (self.batch, self.written) = (Some(batch), None);
+        Ok(())
+    }
+
+    async fn change_columns(&mut self, number: usize, event: Event) -> Result<()> {
+        let mut batch = self.write_merged().await?;
+        let (table, session, object) = (&mut self.tables[number], &mut batch.session, &self.task.object);
+        self.altered = Some(number);
+        match event {
+            Event::AddColumns { columns, defaults, .. } => {
+                table.add_columns(session, object.def.id, columns, &defaults).await?;
+            }
+            Event::AlterColumns { columns, .. } => table.alter_columns(session, object, columns).await?,
+            _ => return Err(Error::internal("an event is no change of columns")),
+        }
+        (self.batch, self.altered) = (Some(batch), None);
+        // It records the numbers of new columns.
+        self.agenda.request_survey();
         Ok(())
     }
 
@@ -257,7 +312,7 @@ impl Follower<'_> {
     /// Returns the batch with the merged changes written to it.
     async fn write_merged(&mut self) -> Result<Batch> {
         let mut batch = self.take_batch().await?;
-        Box::pin(batch.apply_all(&self.tables, &mut self.changes)).await?;
+        Box::pin(batch.apply_all(&self.tables, &mut self.changes, &mut self.written)).await?;
         batch.rows += std::mem::take(&mut self.merged_count);
         self.merged_bytes = 0;
         Ok(batch)
@@ -266,16 +321,52 @@ impl Follower<'_> {
     async fn commit(&mut self, held_bytes: Option<u64>) -> Result<()> {
         let Some(end) = self.end.take() else { return Ok(()) };
         let batch = Box::pin(self.write_merged()).await?;
-        Box::pin(batch.commit(self.task, &self.slot, end, held_bytes)).await
+        let progress = self.build_progress(end, held_bytes, Extra::read(&self.task.progress));
+        Box::pin(batch.commit(self.task, progress)).await
+    }
+
+    /// `time` is when the source committed the last transaction.
+    fn build_progress(
+        &self,
+        (position, time): (String, Option<i64>),
+        held_bytes: Option<u64>,
+        extra: Extra,
+    ) -> Progress {
+        let (now_us, old) = (self.task.database.engine.clock().now_us(), self.task.progress.clone());
+        let lag_us = Some(time.map_or(0, |time| now_us.saturating_sub(time).max(0)));
+        let source_time = time.or(old.source_time);
+        let progress = Progress { position: Some(position), lag: held_bytes, source_time, ..old };
+        Extra { slot: self.spec.slot.clone(), lag_us, ..extra }.write(progress)
+    }
+}
+
+fn find_table(event: &Event) -> Option<usize> {
+    match event {
+        Event::Upsert { table, .. }
+        | Event::Delete { table, .. }
+        | Event::Truncate { table }
+        | Event::Reject { table, .. }
+        | Event::AddColumns { table, .. }
+        | Event::AlterColumns { table, .. } => Some(*table),
+        Event::Copy { .. } | Event::Commit { .. } | Event::Detach { .. } | Event::TablesChanged | Event::Fence => None,
+    }
+}
+
+/// Whether an event cannot be laid over copied rows, which may have seen it already.
+fn spoils_copy(event: &Event) -> bool {
+    match event {
+        // The omitted values may be under either key.
+        Event::Upsert { old_key: Some(_), row, .. } => row.contains(&Cell::Unchanged),
+        other => matches!(other, Event::AddColumns { .. } | Event::AlterColumns { .. }),
     }
 }
 
 /// Repeats the committed position during long work, or the source would close the connection.
-async fn keep_alive(
+async fn keep_alive<T>(
     capture: &mut dyn Capture,
     position: &str,
-    mut work: impl Future<Output = Result<()>> + Unpin,
-) -> Result<()> {
+    mut work: impl Future<Output = Result<T>> + Unpin,
+) -> Result<T> {
     loop {
         match timeout(KEEPALIVE_INTERVAL, &mut work).await {
             Ok(outcome) => return outcome,

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use sightline_connectors::failure::{Reaction, choose_reaction, is_row_error};
 use sightline_context::catalog::history;
 use sightline_context::database::Database;
 use sightline_context::object::Object;
@@ -22,7 +21,8 @@ use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 
-use crate::subscription::{REMOVED_PARTITIONS_OPTION, SCHEMA_OPTION, Selection};
+use crate::options::OPTION_NAMES;
+use crate::subscription::Selection;
 use crate::{define, follow};
 
 pub(crate) struct SubscriptionHandler;
@@ -63,7 +63,7 @@ impl ObjectHandler for SubscriptionHandler {
     }
 
     fn list_extra_options(&self, _: &Object) -> Result<Vec<&'static str>> {
-        Ok(vec![SCHEMA_OPTION, REMOVED_PARTITIONS_OPTION])
+        Ok(OPTION_NAMES.to_vec())
     }
 
     fn check_options(&self, object: &Object, run_options: &[&str]) -> Result<()> {
@@ -106,13 +106,25 @@ impl ObjectHandler for SubscriptionHandler {
     }
 
     fn should_pause(&self, error: &Error) -> bool {
-        choose_reaction(error) == Reaction::Pause
-            || is_row_error(error)
-            || error.code() == SqlState::DEPENDENT_OBJECTS_STILL_EXIST
+        follow::needs_person(error)
     }
 
     fn restart(&self, _: &QueryContext, _: &Object, progress: &mut Progress, at: Option<i64>) -> Result<()> {
         define::restart(progress, at)
+    }
+
+    fn restart_tables(
+        &self,
+        ctx: &QueryContext,
+        object: &Object,
+        progress: &mut Progress,
+        names: &[Name],
+    ) -> Result<()> {
+        define::restart_tables(ctx, object, progress, names)
+    }
+
+    fn resume_tables(&self, ctx: &QueryContext, def: &ObjectDef) -> Result<Option<Progress>> {
+        define::resume_tables(ctx, def)
     }
 
     fn prepare_cleanup(&self, ctx: &Arc<QueryContext>, object: &Object) -> Result<Option<Cleanup>> {

@@ -1,7 +1,7 @@
 //! What a subscription's definition and progress mean: its server, its slot and its position.
 
 use serde::{Deserialize, Serialize};
-use sightline_connectors::database::{CaptureSpec, RemoteName, RemoteTable};
+use sightline_connectors::database::{CaptureSpec, RemoteIds, RemoteName, RemoteTable, Surveyed};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::stored::decode_value;
@@ -15,8 +15,12 @@ use sightline_syntax::parser::object::Name;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 
-pub(crate) const SCHEMA_OPTION: &str = "schema";
-pub(crate) const REMOVED_PARTITIONS_OPTION: &str = "removed_partitions";
+use crate::options::{Options, RemovedPartitions};
+use crate::stopped::{Released, State, Stopped};
+
+/// Follows the stored name of the slot while a table is stopped. An earlier release, which would take that table for current, then
+/// finds no position of its own and copies everything.
+const PARTIAL_SUFFIX: &str = " partial";
 
 /// What a subscription captures, and where.
 pub(crate) struct Selection<'a> {
@@ -50,15 +54,36 @@ pub(crate) struct Extra {
     pub(crate) lag_us: Option<i64>,
     /// The schemas and names of the tables in a dump, whose rows the next copy may replace.
     pub(crate) dumped_tables: Vec<(String, String)>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) stopped: Vec<Stopped>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) released: Vec<Released>,
 }
 
 impl Extra {
     pub(crate) fn read(progress: &Progress) -> Extra {
-        Extra::deserialize(&progress.extra).unwrap_or_default()
+        let extra = Extra::deserialize(&progress.extra).unwrap_or_default();
+        Extra { slot: extra.slot.trim_end_matches(PARTIAL_SUFFIX).to_string(), ..extra }
     }
 
-    pub(crate) fn encode(&self) -> serde_json::Value {
-        serde_json::to_value(self).expect("it has no map")
+    /// Returns the progress with this in it.
+    pub(crate) fn write(mut self, progress: Progress) -> Progress {
+        if !self.stopped.is_empty() {
+            self.slot += PARTIAL_SUFFIX;
+        }
+        let has_paused_tables = self.stopped.iter().any(|stopped| stopped.state.is_paused());
+        Progress { extra: serde_json::to_value(self).expect("it has no map"), has_paused_tables, ..progress }
+    }
+
+    pub(crate) fn find_stopped(&self, name: &RemoteName) -> Option<&Stopped> {
+        self.stopped.iter().find(|stopped| stopped.is_of(name))
+    }
+
+    /// Stops a table, or changes what it waits for. Tables are copied in the order of this call.
+    pub(crate) fn stop_table(&mut self, name: &RemoteName, state: State, reason: Option<String>, now_us: i64) {
+        let since = self.find_stopped(name).map_or(now_us, |stopped| stopped.since);
+        self.stopped.retain(|stopped| !stopped.is_of(name));
+        self.stopped.push(Stopped { schema: name.schema.clone(), name: name.name.clone(), state, reason, since });
     }
 }
 
@@ -101,14 +126,7 @@ pub(crate) fn build_spec(snapshot: &TenantSnapshot, object: &Object) -> Result<C
             format!("improper qualified name (too many dotted names): {}", name.join(".")),
         )),
     });
-    let keeps_removed_partitions = match object.option(REMOVED_PARTITIONS_OPTION) {
-        None | Some("pause") => false,
-        Some("keep") => true,
-        Some(_) => {
-            let message = format!("option \"{REMOVED_PARTITIONS_OPTION}\" must be one of pause, keep");
-            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
-        }
-    };
+    let keeps_removed_partitions = Options::read(object)?.removed_partitions == RemovedPartitions::Keep;
     Ok(CaptureSpec {
         slot: name_slot(snapshot, &object.def)?,
         publications: selection.publications.to_vec(),
@@ -117,16 +135,49 @@ pub(crate) fn build_spec(snapshot: &TenantSnapshot, object: &Object) -> Result<C
     })
 }
 
-/// Asks the source for its tables.
-pub(crate) async fn list_remote_tables(remote: &Remote, spec: &CaptureSpec) -> Result<Vec<RemoteTable>> {
-    let tables = remote.call_unthrottled(remote.wrapper.list_captured(&remote.context, &remote.options, spec)).await?;
-    let refuse = |message: String| Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
-    match tables.iter().find(|table| table.key.is_empty()) {
-        Some(table) => Err(refuse(format!("remote table \"{}\" has no key", show_remote_name(&table.name)))
-            .hint("Give it a primary key that is not deferrable, or load it with a pipeline.")),
-        None if tables.is_empty() => Err(refuse("the subscription covers no table".to_string())),
-        None => Ok(tables),
+/// Asks the source for its tables. One without a key has an error.
+pub(crate) async fn survey_tables(remote: &Remote, spec: &CaptureSpec) -> Result<Vec<Surveyed>> {
+    let survey = remote.wrapper.survey_captured(&remote.context, &remote.options, spec);
+    let check_key = |table: RemoteTable| match table.key.is_empty() {
+        true => Err(refuse_tables(format!("remote table \"{}\" has no key", show_remote_name(&table.name)))
+            .hint("Give it a primary key that is not deferrable, or add it to the option exclude.")),
+        false => Ok(table),
+    };
+    let check = |surveyed: Surveyed| Surveyed {
+        table: surveyed.table.map_err(|error| remote.options.redact(error)).and_then(check_key),
+        ..surveyed
+    };
+    Ok(remote.call_unthrottled(survey).await?.into_iter().map(check).collect())
+}
+
+/// Returns the tables for a copy of all. A new subscription refuses a table that cannot be copied; another one goes on without it.
+pub(crate) async fn list_remote_tables(
+    remote: &Remote,
+    object: &Object,
+    spec: &CaptureSpec,
+    is_new: bool,
+) -> Result<Vec<(RemoteTable, RemoteIds)>> {
+    if is_new && !spec.tables.is_empty() {
+        // Unlike a survey, this refuses the name of a table that does not exist.
+        remote.call_unthrottled(remote.wrapper.list_captured(&remote.context, &remote.options, spec)).await?;
     }
+    let (options, mut tables, mut failure) = (Options::read(object)?, Vec::new(), None);
+    for Surveyed { name, table, ids, .. } in survey_tables(remote, spec).await? {
+        match table {
+            _ if options.excludes(&name) => {}
+            Ok(table) => tables.push((table, ids)),
+            Err(error) => failure = failure.or(Some(error)),
+        }
+    }
+    match failure {
+        Some(error) if is_new || tables.is_empty() => Err(error),
+        None if tables.is_empty() => Err(refuse_tables("the subscription covers no table".to_string())),
+        _ => Ok(tables),
+    }
+}
+
+fn refuse_tables(message: String) -> Error {
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
 }
 
 pub(crate) fn show_remote_name(name: &RemoteName) -> String {

@@ -1,9 +1,9 @@
-//! The local tables of a subscription: how they are recorded, created, and adapted to the remote ones.
+//! The local tables of a subscription: how they are recorded, and how one is found or created for a remote table.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use sightline_connectors::database::{Cell, RemoteColumn, RemoteName, RemoteTable};
+use sightline_connectors::database::{RemoteColumn, RemoteIds, RemoteName, RemoteTable};
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::objects::schema_name;
 use sightline_context::object::Object;
@@ -17,14 +17,19 @@ use sightline_session::statement::names;
 use sightline_storage::catalog::{ObjectDef, TableDef, TableKind, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
-use sightline_syntax::parser::object::{literal, object_name};
+use sightline_syntax::parser::object::object_name;
 use sightline_syntax::words::{ident, qualified_ident};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId};
 use sightline_types::sql_type::SqlType;
 
-use crate::protection::{check_successor, find_renames};
-use crate::subscription::{SCHEMA_OPTION, show_remote_name};
+use crate::options::SCHEMA_OPTION;
+use crate::protection::{check_successor, check_unprotected};
+use crate::stopped::Released;
+use crate::subscription::{Extra, show_remote_name};
+
+/// How many former copies are remembered. Each commit stores the list.
+const RELEASED_MAX: usize = 100;
 
 /// The stored description of a remote table. Its subject is the subscription, and its name the local table's OID.
 #[derive(Default, Serialize, Deserialize)]
@@ -35,6 +40,9 @@ struct Mark {
     /// Each with its type, and whether it is nullable at the source.
     columns: Vec<(String, String, bool)>,
     key: Vec<usize>,
+    table_id: Option<u32>,
+    column_ids: Vec<i16>,
+    dropped: Vec<String>,
 }
 
 impl Stored for Mark {
@@ -47,36 +55,45 @@ impl Stored for Mark {
 pub(crate) struct Subscribed {
     pub(crate) id: TableId,
     pub(crate) remote: RemoteTable,
+    pub(crate) ids: RemoteIds,
+    /// The columns that the source has dropped and the copy has kept.
+    pub(crate) dropped: Vec<String>,
 }
 
 impl Subscribed {
+    pub(crate) fn new(id: TableId, remote: RemoteTable, ids: RemoteIds) -> Subscribed {
+        Subscribed { id, remote, ids, dropped: Vec::new() }
+    }
+
     /// The order is stable, since a position may depend on it.
     pub(crate) fn list(catalog: &TenantCatalog, subscription: ObjectId) -> Result<Vec<Subscribed>> {
         let damaged = || Error::new(SqlState::DATA_CORRUPTED, "the description of a subscribed table cannot be read");
         let mut tables = Vec::new();
         for definition in catalog.definitions.list_subject(SUBSCRIBED_KIND, subscription.0) {
-            let Mark { schema, name, columns, key } = decode_value(&definition.value)?;
+            let Mark { schema, name, columns, key, table_id, column_ids, dropped } = decode_value(&definition.value)?;
             let columns = columns
                 .into_iter()
                 .map(|(name, ty, is_nullable)| Some(RemoteColumn { name, ty: SqlType::parse(&ty)?, is_nullable }));
             let columns = columns.collect::<Option<_>>().ok_or_else(damaged)?;
             let id = TableId(definition.name.parse().map_err(|_| damaged())?);
-            tables.push(Subscribed { id, remote: RemoteTable { name: RemoteName { schema, name }, columns, key } });
+            let remote = RemoteTable { name: RemoteName { schema, name }, columns, key };
+            tables.push(Subscribed { id, remote, ids: RemoteIds { table: table_id, columns: column_ids }, dropped });
         }
         Ok(tables)
     }
 
-    fn store(&self, session: &mut Session, subscription: ObjectId) -> Result<()> {
+    pub(crate) fn store(&self, session: &mut Session, subscription: ObjectId) -> Result<()> {
         let (ctx, RemoteTable { name, columns, key }) = (session.context()?, self.remote.clone());
         let allowed = authorize(&ctx.identity, Action::ChangeTable(self.find_table(&ctx.snapshot.catalog)?))?;
         let columns = columns.into_iter().map(|column| (column.name, column.ty.encode(), column.is_nullable)).collect();
-        let mark = Mark { schema: name.schema, name: name.name, columns, key };
+        let (table_id, column_ids, dropped) = (self.ids.table, self.ids.columns.clone(), self.dropped.clone());
+        let mark = Mark { schema: name.schema, name: name.name, columns, key, table_id, column_ids, dropped };
         session
             .apply(allowed, vec![mark.put(&ctx.snapshot.catalog.definitions, subscription.0, &self.id.0.to_string())])
     }
 
     /// Makes the table an ordinary one again.
-    fn release(&self, session: &mut Session, subscription: ObjectId) -> Result<()> {
+    pub(crate) fn release(&self, session: &mut Session, subscription: ObjectId) -> Result<()> {
         let ctx = session.context()?;
         let mark = ctx.snapshot.catalog.definitions.get(SUBSCRIBED_KIND, subscription.0, &self.id.0.to_string());
         session.transaction().push(Vec::from_iter(mark.map(|mark| Op::DropDefinition(mark.id))), 0, None)
@@ -101,7 +118,7 @@ impl Subscribed {
         self.remote.columns.iter().map(find).collect()
     }
 
-    fn has_key(&self, table: &TableDef) -> bool {
+    pub(crate) fn has_key(&self, table: &TableDef) -> bool {
         let wanted = self.list_key().map(|column| Some(table.column(&column.name)?.id)).collect::<Option<Vec<_>>>();
         let actual = table.primary_key().and_then(|key| key.key_columns());
         wanted.zip(actual).is_some_and(|(wanted, actual)| {
@@ -112,84 +129,14 @@ impl Subscribed {
     /// Verifies that the table can take the remote rows.
     pub(crate) fn check_table(&self, table: &TableDef) -> Result<()> {
         self.find_targets(table)?;
-        if self.has_key(table) {
+        if self.has_key(table) || self.remote.key.is_empty() {
             return Ok(());
         }
         let message = format!("table \"{}\" needs the primary key ({})", table.name, write_key(&self.remote));
         Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message))
     }
 
-    /// Adds columns that the source has added. `defaults` are their values in the stored rows.
-    pub(crate) async fn add_columns(
-        &mut self,
-        session: &mut Session,
-        subscription: ObjectId,
-        columns: Vec<RemoteColumn>,
-        defaults: &[Cell],
-    ) -> Result<()> {
-        for (column, default) in columns.iter().zip(defaults) {
-            let add = format!("ADD COLUMN {}", write_column(column));
-            if let Cell::Text(text) = default {
-                self.alter(session, &format!("{add} DEFAULT {}", literal(text))).await?;
-                self.alter(session, &format!("ALTER COLUMN {} DROP DEFAULT", ident(&column.name))).await?;
-            } else {
-                self.alter(session, &add).await?;
-            }
-        }
-        self.remote.columns.extend(columns);
-        self.store(session, subscription)
-    }
-
-    /// Renames the columns whose attributes a drop would lose. Returns `old` with their new names.
-    async fn follow_renames(&self, session: &mut Session, old: &Subscribed) -> Result<Subscribed> {
-        let (ctx, mut renamed) = (session.context()?, old.clone());
-        let catalog = &ctx.snapshot.catalog;
-        for (from, to) in find_renames(catalog, self.find_table(catalog)?, &old.remote, &self.remote)? {
-            self.alter(session, &format!("RENAME COLUMN {} TO {}", ident(from), ident(to))).await?;
-            for column in renamed.remote.columns.iter_mut().filter(|column| column.name == from) {
-                column.name = to.to_string();
-            }
-        }
-        Ok(renamed)
-    }
-
-    /// Gives an existing table the remote columns and key. It loses its rows if they may not fit, and those columns of `old` that
-    /// the source no longer has.
-    async fn reshape(&self, session: &mut Session, old: Option<&Subscribed>) -> Result<()> {
-        let ctx = session.context()?;
-        let table = self.find_table(&ctx.snapshot.catalog)?;
-        let allowed = authorize(&ctx.identity, Action::ChangeTable(table))?;
-        let is_retyped = |column: &RemoteColumn| table.column(&column.name).is_some_and(|local| local.ty != column.ty);
-        let needs_key = !self.has_key(table) || self.list_key().any(is_retyped);
-        if needs_key || self.remote.columns.iter().any(is_retyped) {
-            session.apply(allowed, vec![Op::Truncate(self.id)])?;
-        }
-        let mut actions = Vec::new();
-        if let Some(key) = table.primary_key().filter(|_| needs_key) {
-            actions.push(format!("DROP CONSTRAINT {}", ident(&key.name)));
-            let old_key = old.into_iter().flat_map(Subscribed::list_key);
-            actions.extend(old_key.map(|column| format!("ALTER COLUMN {} DROP NOT NULL", ident(&column.name))));
-        }
-        for column @ RemoteColumn { name, ty, .. } in &self.remote.columns {
-            if table.column(name).is_none() {
-                actions.push(format!("ADD COLUMN {}", write_column(column)));
-            } else if is_retyped(column) {
-                actions.push(format!("ALTER COLUMN {} TYPE {ty} USING CAST(NULL AS {ty})", ident(name)));
-            }
-        }
-        let is_gone = |known: &&RemoteColumn| self.remote.columns.iter().all(|column| column.name != known.name);
-        let gone = old.into_iter().flat_map(|old| &old.remote.columns).filter(is_gone);
-        actions.extend(gone.map(|column| format!("DROP COLUMN {}", ident(&column.name))));
-        if needs_key {
-            actions.push(format!("ADD PRIMARY KEY ({})", write_key(&self.remote)));
-        }
-        for action in actions {
-            self.alter(session, &action).await?;
-        }
-        Ok(())
-    }
-
-    async fn alter(&self, session: &mut Session, action: &str) -> Result<()> {
+    pub(crate) async fn alter(&self, session: &mut Session, action: &str) -> Result<()> {
         let ctx = session.context()?;
         let table = self.find_table(&ctx.snapshot.catalog)?;
         let schema = ident(schema_name(&ctx, table.schema.0).unwrap_or_default());
@@ -205,77 +152,114 @@ pub(crate) fn note_dependencies(catalog: &TenantCatalog, object: &Object, server
     Ok(ObjectDef { named, ..ObjectDef::clone(&object.def) })
 }
 
-/// Creates, alters and releases tables until there is one like each remote table. Returns whether anything changed.
-/// `dumped` are the schemas and names of tables that may be taken over with their rows.
+/// Creates and releases tables until each remote table has one. Returns whether anything changed.
 pub(crate) async fn adapt_tables(
     session: &mut Session,
     object: &Object,
-    remote_tables: Vec<RemoteTable>,
-    dumped: &[(String, String)],
+    remote_tables: &[(RemoteTable, RemoteIds)],
+    extra: &mut Extra,
 ) -> Result<bool> {
-    let (ctx, subscription) = (session.context()?, object.def.id);
-    let known = Subscribed::list(&ctx.snapshot.catalog, subscription)?;
-    let is_gone = |old: &&Subscribed| remote_tables.iter().all(|remote| remote.name != old.remote.name);
-    let released = Vec::from_iter(known.iter().filter(is_gone));
-    released.iter().try_for_each(|old| old.release(session, subscription))?;
-    let mut has_changed = !released.is_empty();
-    for remote in remote_tables {
-        let old = known.iter().find(|old| old.remote.name == remote.name);
-        if old.is_some_and(|old| old.remote == remote) {
-            continue;
-        }
-        let id = match old {
-            Some(old) => old.release(session, subscription).map(|()| old.id)?,
-            None => claim_table(session, object, &remote, dumped, &released).await?,
-        };
-        let new = Subscribed { id, remote };
-        // The copy of a table that the source has renamed is taken over under the new name.
-        let old = match old.or_else(|| released.iter().copied().find(|old| old.id == id)) {
-            Some(old) => Some(new.follow_renames(session, old).await?),
-            None => None,
-        };
-        new.reshape(session, old.as_ref()).await?;
-        new.check_table(new.find_table(&session.context()?.snapshot.catalog)?)?;
-        new.store(session, subscription)?;
-        has_changed = true;
+    let ctx = session.context()?;
+    let known = Subscribed::list(&ctx.snapshot.catalog, object.def.id)?;
+    let is_gone = |old: &&Subscribed| remote_tables.iter().all(|(remote, _)| remote.name != old.remote.name);
+    let gone = Vec::from_iter(known.iter().filter(is_gone));
+    for old in &gone {
+        release_table(session, object, old, extra)?;
     }
-    Ok(has_changed)
+    let is_new = |(remote, _): &&(RemoteTable, _)| known.iter().all(|old| old.remote.name != remote.name);
+    let new = Vec::from_iter(remote_tables.iter().filter(is_new));
+    for (remote, ids) in &new {
+        // A copy that was renamed along with its source is taken over under the new name.
+        let found = find_local_table(&*session.context()?, object, &remote.name)?;
+        let is_renamed = |old: &&&Subscribed| {
+            found.as_ref().is_some_and(|table| old.id == table.id && old.remote.name.name != table.name)
+        };
+        if let Some(old) = gone.iter().find(is_renamed) {
+            let remote = RemoteTable { name: remote.name.clone(), ..old.remote.clone() };
+            extra.released.retain(|released| released.table != old.id.0);
+            Subscribed { remote, ..Subscribed::clone(old) }.store(session, object.def.id)?;
+        } else {
+            claim_table(session, object, remote, ids, extra).await?;
+        }
+    }
+    Ok(!gone.is_empty() || !new.is_empty())
 }
 
-/// Creates the table for a remote one, or takes over an empty one or one of those that were just `released`.
-async fn claim_table(
+/// Lets a table go, with its rows.
+pub(crate) fn release_table(session: &mut Session, object: &Object, old: &Subscribed, extra: &mut Extra) -> Result<()> {
+    let snapshot = session.context()?.snapshot.clone();
+    extra.stopped.retain(|stopped| !stopped.is_of(&old.remote.name));
+    extra.released.retain(|released| snapshot.catalog.table(TableId(released.table)).is_some());
+    extra.released.push(Released::new(&snapshot, &old.remote.name, old.id));
+    extra.released.drain(..extra.released.len().saturating_sub(RELEASED_MAX));
+    old.release(session, object.def.id)
+}
+
+/// Gives a remote table a copy: its former one, an empty or dumped table of its name, or a new table.
+pub(crate) async fn claim_table(
     session: &mut Session,
     object: &Object,
     remote: &RemoteTable,
-    dumped: &[(String, String)],
-    released: &[&Subscribed],
-) -> Result<TableId> {
+    ids: &RemoteIds,
+    extra: &mut Extra,
+) -> Result<()> {
     let ctx = session.context()?;
-    let schema = object.option(SCHEMA_OPTION).or(schema_name(&ctx, object.def.schema.0)).unwrap_or_default();
-    if names::schema(&ctx, schema).is_err_and(|error| error.code() == SqlState::INVALID_SCHEMA_NAME) {
+    let (catalog, schema) = (&ctx.snapshot.catalog, choose_schema(&ctx, object));
+    let former = extra.released.iter().rfind(|released| released.can_take(&ctx.snapshot, &remote.name));
+    if let Some(table) = former.and_then(|released| catalog.table(TableId(released.table))) {
+        check_available(&ctx, table, true)?;
+        check_unprotected(catalog, table, remote)?;
+        extra.released.retain(|released| released.table != table.id.0);
+        return describe_former_copy(table, remote).store(session, object.def.id);
+    }
+    let id = if let Some(table) = find_local_table(&ctx, object, &remote.name)? {
+        check_available(&ctx, &table, extra.dumped_tables.contains(&(schema.to_string(), table.name.clone())))?;
+        table.id
+    } else {
+        for table in extra.released.iter().filter_map(|released| catalog.table(TableId(released.table))) {
+            check_successor(catalog, table, remote)?;
+        }
+        create_table(session, schema, remote).await?
+    };
+    Subscribed::new(id, remote.clone(), ids.clone()).reshape(session, object, None).await
+}
+
+fn choose_schema<'a>(ctx: &'a QueryContext, object: &'a Object) -> &'a str {
+    object.option(SCHEMA_OPTION).or(schema_name(ctx, object.def.schema.0)).unwrap_or_default()
+}
+
+/// Returns the table that has the name which a new copy would get.
+pub(crate) fn find_local_table(
+    ctx: &QueryContext,
+    object: &Object,
+    name: &RemoteName,
+) -> Result<Option<Arc<TableDef>>> {
+    let schema = choose_schema(ctx, object);
+    match names::table(ctx, &object_name(&[schema.to_string(), name.name.clone()])) {
+        Err(error) if [SqlState::UNDEFINED_TABLE, SqlState::INVALID_SCHEMA_NAME].contains(&error.code()) => Ok(None),
+        found => found.map(Some),
+    }
+}
+
+async fn create_table(session: &mut Session, schema: &str, remote: &RemoteTable) -> Result<TableId> {
+    if names::schema(&*session.context()?, schema).is_err_and(|error| error.code() == SqlState::INVALID_SCHEMA_NAME) {
         run_statement(session, format!("CREATE SCHEMA {}", ident(schema))).await?;
     }
-    let (ctx, parts) = (session.context()?, (schema.to_string(), remote.name.name.clone()));
-    let name = object_name(&[parts.0.clone(), parts.1.clone()]);
-    match names::table(&ctx, &name) {
-        Ok(table) => {
-            // A copy that was renamed along with its source has only rows of that.
-            let is_renamed = |old: &&Subscribed| old.id == table.id && old.remote.name.name != table.name;
-            let may_have_rows = dumped.contains(&parts) || released.iter().any(is_renamed);
-            check_available(&ctx, &table, may_have_rows).map(|()| table.id)
-        }
-        Err(error) if error.code() == SqlState::UNDEFINED_TABLE => {
-            let catalog = &ctx.snapshot.catalog;
-            for old in released {
-                check_successor(catalog, old.find_table(catalog)?, &old.remote, remote)?;
-            }
-            let columns = remote.columns.iter().map(write_column).collect::<Vec<_>>().join(", ");
-            let (table, key) = (qualified_ident(&parts.0, &parts.1), write_key(remote));
-            run_statement(session, format!("CREATE TABLE {table} ({columns}, PRIMARY KEY ({key}))")).await?;
-            Ok(names::table(&*session.context()?, &name)?.id)
-        }
-        Err(error) => Err(error),
-    }
+    let columns = remote.columns.iter().map(write_column).collect::<Vec<_>>().join(", ");
+    let (table, key) = (qualified_ident(schema, &remote.name.name), write_key(remote));
+    run_statement(session, format!("CREATE TABLE {table} ({columns}, PRIMARY KEY ({key}))")).await?;
+    Ok(names::table(&*session.context()?, &object_name(&[schema.to_string(), remote.name.name.clone()]))?.id)
+}
+
+/// Describes a table as it is, so that its rows stay until the new ones replace them.
+fn describe_former_copy(table: &TableDef, remote: &RemoteTable) -> Subscribed {
+    let key = table.primary_key().and_then(|key| key.key_columns()).unwrap_or_default();
+    let is_remote = |name: &str| remote.columns.iter().any(|column| column.name == name);
+    let copied = Vec::from_iter(table.columns.iter().filter(|c| is_remote(&c.name) || key.contains(&c.id)));
+    let columns = copied.iter().map(|c| RemoteColumn { name: c.name.clone(), ty: c.ty.clone(), is_nullable: true });
+    let key = (0..copied.len()).filter(|at| key.contains(&copied[*at].id));
+    let remote = RemoteTable { name: remote.name.clone(), columns: columns.collect(), key: key.collect() };
+    Subscribed::new(table.id, remote, RemoteIds::default())
 }
 
 fn check_available(ctx: &QueryContext, table: &TableDef, may_have_rows: bool) -> Result<()> {
@@ -295,11 +279,11 @@ fn check_available(ctx: &QueryContext, table: &TableDef, may_have_rows: bool) ->
         .hint("Drop or empty it, or choose another schema with WITH (schema = '…')."))
 }
 
-fn write_column(column: &RemoteColumn) -> String {
+pub(crate) fn write_column(column: &RemoteColumn) -> String {
     format!("{} {}", ident(&column.name), column.ty)
 }
 
-fn write_key(table: &RemoteTable) -> String {
+pub(crate) fn write_key(table: &RemoteTable) -> String {
     table.key.iter().map(|position| ident(&table.columns[*position].name)).collect::<Vec<_>>().join(", ")
 }
 

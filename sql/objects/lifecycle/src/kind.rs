@@ -241,6 +241,16 @@ pub trait ObjectHandler: Send + Sync {
         Err(Error::unsupported(format!("a {} cannot restart", object.def.kind.noun())))
     }
 
+    /// Updates the progress for RESTART TABLE.
+    fn restart_tables(&self, _: &QueryContext, object: &Object, _: &mut Progress, _names: &[Name]) -> Result<()> {
+        Err(Error::unsupported(format!("a {} has no tables to restart", object.def.kind.noun())))
+    }
+
+    /// Returns the progress after RESUME, if the object has tables that are paused by themselves.
+    fn resume_tables(&self, _ctx: &QueryContext, _def: &ObjectDef) -> Result<Option<Progress>> {
+        Ok(None)
+    }
+
     /// Resolves in advance what the cleanup of a follower needs, since its secrets or its tenant may be dropped with
     /// it.
     fn prepare_cleanup(&self, _ctx: &Arc<QueryContext>, _object: &Object) -> Result<Option<Cleanup>> {

@@ -22,7 +22,7 @@ use crate::kind::find_handler;
 pub use self::history::Minute;
 pub(crate) use self::progress::Lags;
 pub use self::progress::{Progress, describe_state, find_lag, read_lag};
-pub use self::task::{Followed, Task, follow_source, run_once};
+pub use self::task::{Followed, Task, describe_error, follow_source, run_once};
 
 /// Removes what a dropped object has left at its source. It may be called again after an error.
 pub struct Cleanup {

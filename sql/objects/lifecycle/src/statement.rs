@@ -174,6 +174,7 @@ async fn alter(
         AlterObject::Owner(role) => RenameTo::Owner(role.clone()),
         AlterObject::Enable(enable) => return control::pause(session, ctx, old, !enable),
         AlterObject::Restart(at) => return control::restart(session, allowed, &object, at.as_deref()),
+        AlterObject::RestartTables(names) => return control::restart_tables(session, allowed, &object, names),
         AlterObject::Override { .. } => return Err(report_unhandled(def.kind)),
         AlterObject::Set(given) => {
             return define::alter(session, allowed, def, handler.merge_clauses(clauses, *given.clone())).await;

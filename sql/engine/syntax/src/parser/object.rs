@@ -134,6 +134,8 @@ pub enum AlterObject {
     Enable(bool),
     /// RESTART of a pipeline or subscription, with the time after AT.
     Restart(Option<String>),
+    /// RESTART TABLE of a subscription.
+    RestartTables(Vec<Name>),
     /// These clauses and options take the place of their like.
     Set(Box<Clauses>),
     /// Options go back to what they are unless they are given.
@@ -379,6 +381,9 @@ fn change(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<AlterObject, P
         "OWNER" if words(p, &["TO"]) => AlterObject::Owner(name(p)?),
         "ENABLE" | "RESUME" if kind.runs() => AlterObject::Enable(true),
         "DISABLE" | "SUSPEND" | "PAUSE" if kind.runs() => AlterObject::Enable(false),
+        "RESTART" if kind == ObjectKind::Subscription && words(p, &["TABLE"]) => {
+            AlterObject::RestartTables(p.parse_comma_separated(parts)?)
+        }
         "RESTART" if matches!(kind, ObjectKind::Pipeline | ObjectKind::Subscription) => {
             AlterObject::Restart(behind(p, "AT", moment)?)
         }

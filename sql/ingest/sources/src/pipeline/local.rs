@@ -48,7 +48,8 @@ impl Position {
     fn at_end(snapshot: &TenantSnapshot, table: &TableSnapshot) -> Result<Position> {
         let subscription = find_subscription(&snapshot.catalog, table.def.id);
         let progress = subscription.map(|def| Progress::load(snapshot, def.id)).transpose()?;
-        let (version, copied_at) = (Some(table.def.version), progress.and_then(|progress| progress.copied_at));
+        let copied_at = progress.and_then(|progress| progress.find_copy_time(table.def.id));
+        let version = Some(table.def.version);
         Ok(Position { row: table.next_row(), version, had_rows: table.rows() > 0, copied_at, is_lost: false })
     }
 

@@ -1,6 +1,6 @@
 //! The position, counters and state of a pipeline, subscription or expectation.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -13,7 +13,7 @@ use sightline_storage::jobs::RunStatus;
 use sightline_storage::records::RecordKey;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
-use sightline_types::ids::{ObjectId, TenantId};
+use sightline_types::ids::{ObjectId, TableId, TenantId};
 
 use super::Minute;
 use crate::record::{decoded, put};
@@ -35,6 +35,12 @@ pub struct Progress {
     /// When a subscription last replaced all rows of its tables.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copied_at: Option<i64>,
+    /// When it has replaced those of single tables since, by their OIDs.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub tables_copied_at: BTreeMap<u32, i64>,
+    /// Whether a subscription goes on without a table that an error has paused.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_paused_tables: bool,
     pub batches: u64,
     pub committed_at: Option<i64>,
     /// The last minute with a batch, which `sys.load_history` has not stored yet.
@@ -50,6 +56,11 @@ impl Progress {
     /// XX001 if the record is damaged.
     pub fn load(snapshot: &TenantSnapshot, id: ObjectId) -> Result<Progress> {
         snapshot.records.get(&RecordKey::of_progress(id)).map_or_else(|| Ok(Progress::default()), decoded)
+    }
+
+    /// When a subscription last replaced all rows of a table.
+    pub fn find_copy_time(&self, table: TableId) -> Option<i64> {
+        self.tables_copied_at.get(&table.0).copied().or(self.copied_at)
     }
 
     /// Stores it with the transaction of a statement.

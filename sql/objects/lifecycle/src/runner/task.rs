@@ -162,6 +162,16 @@ impl Task {
         if is_committed { Ok(()) } else { Err(self.report_refusal()) }
     }
 
+    /// Stores the progress without a batch. An `error` is added to `sys.load_history`, though the task goes on.
+    ///
+    /// # Errors
+    /// 55006 if the task is outdated; errors from the log.
+    #[boxed]
+    pub async fn note_progress(&mut self, progress: Progress, error: Option<&str>) -> Result<()> {
+        let at = self.read_clock();
+        self.write_progress(progress, error.map(|error| (at, error))).await
+    }
+
     /// Publishes the lag without a commit, and clears a stored error.
     ///
     /// # Errors
@@ -194,9 +204,14 @@ impl Task {
     }
 
     async fn store_progress(&mut self, progress: Progress) -> Result<()> {
+        let (at, error) = (progress.last_error_at, progress.last_error.clone());
+        self.write_progress(progress, at.zip(error.as_deref())).await
+    }
+
+    async fn write_progress(&mut self, progress: Progress, error: Option<(i64, &str)>) -> Result<()> {
         let snapshot = self.database.engine.snapshot(self.tenant)?;
         let mut ops = vec![self.build_put(&progress)];
-        if let (Some(error), Some(at)) = (&progress.last_error, progress.last_error_at) {
+        if let Some((at, error)) = error {
             ops.extend(history::record_error(&snapshot, &self.object.def, at, error)?);
         }
         if !try_ops(&self.database, Some(&self.tenure), &snapshot, ops).await? {
@@ -231,9 +246,7 @@ impl Task {
     /// Stores an error, and pauses the object if the error requires it. If that fails, it is retried when the error
     /// recurs.
     async fn record_error(&mut self, error: &Error) {
-        let parts = [Some(error.message()), error.get_detail(), error.get_hint()].into_iter().flatten();
-        let text = format!("{}: {}", error.code(), parts.collect::<Vec<_>>().join("\n"));
-        let def = self.object.def.clone();
+        let (text, def) = (describe_error(error), self.object.def.clone());
         let should_pause = find_handler(def.kind).should_pause(error);
         let is_new = self.progress.last_error.as_ref() != Some(&text);
         let (kind, tenant) = (def.kind.noun(), tenant_name(&self.database, self.tenant));
@@ -280,6 +293,12 @@ impl Drop for Task {
     fn drop(&mut self) {
         self.publish_lag(None);
     }
+}
+
+/// Returns an error as the system views show it: its SQLSTATE and message, then its detail and hint on lines of their own.
+pub fn describe_error(error: &Error) -> String {
+    let parts = [Some(error.message()), error.get_detail(), error.get_hint()].into_iter().flatten();
+    format!("{}: {}", error.code(), parts.collect::<Vec<_>>().join("\n"))
 }
 
 fn read_version(snapshot: &TenantSnapshot, id: ObjectId) -> u64 {

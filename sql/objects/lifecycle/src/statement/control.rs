@@ -50,6 +50,9 @@ pub(super) fn pause(session: &mut Session, ctx: &QueryContext, old: &ObjectDef, 
         }
         return Ok(());
     }
+    let resumed = find_handler(old.kind).resume_tables(ctx, old)?;
+    let resumed = resumed.map(|progress| replace_progress(session, allowed, old, &progress)).transpose()?;
+    let old = resumed.as_deref().unwrap_or(old);
     if old.paused.is_none() {
         return Ok(());
     }
@@ -89,13 +92,35 @@ pub(super) fn restart(session: &mut Session, allowed: Allowed, object: &Object, 
     let mut progress =
         Progress { last_error: None, last_error_at: None, lag: None, ..Progress::load(&ctx.snapshot, old.id)? };
     find_handler(old.kind).restart(&ctx, object, &mut progress, at)?;
-    progress.store(session, allowed, old.id)?;
-    let def = define::store(session, allowed, ObjectDef::clone(old))?;
+    resume_from(session, allowed, old, &progress)
+}
+
+/// As [`restart`], for some tables of a subscription.
+pub(super) fn restart_tables(session: &mut Session, allowed: Allowed, object: &Object, names: &[Name]) -> Result<()> {
+    let (ctx, old) = (session.context()?, &object.def);
+    let mut progress = Progress::load(&ctx.snapshot, old.id)?;
+    find_handler(old.kind).restart_tables(&ctx, object, &mut progress, names)?;
+    resume_from(session, allowed, old, &progress)
+}
+
+fn resume_from(session: &mut Session, allowed: Allowed, old: &ObjectDef, progress: &Progress) -> Result<()> {
+    let def = replace_progress(session, allowed, old, progress)?;
     if def.paused.as_ref().is_some_and(|paused| paused.reason.is_some()) {
         let ctx = session.context()?;
         pause(session, &ctx, &def, false)?;
     }
     Ok(())
+}
+
+/// The definition gets a new version, which makes a follower start again.
+fn replace_progress(
+    session: &mut Session,
+    allowed: Allowed,
+    old: &ObjectDef,
+    progress: &Progress,
+) -> Result<Arc<ObjectDef>> {
+    progress.store(session, allowed, old.id)?;
+    define::store(session, allowed, old.clone())
 }
 
 pub(super) fn decision(ctx: &QueryContext, id: ObjectId, job: &Job, failures: u32, runs: Vec<Run>) -> Op {

@@ -15,6 +15,8 @@ COMMENT ON ALERT server_jobs_late IS '[[Runs have been queued for more than ten 
 COMMENT ON ALERT server_channels_failing IS '[[A channel cannot deliver.|通知渠道无法投递。]]';
 COMMENT ON ALERT server_probes_down IS '[[A probe has not succeeded for five minutes.|探测已连续五分钟失败。]]';
 COMMENT ON ALERT server_archives_behind IS '[[The archive of a backup is late or has a gap.|备份归档延迟或存在缺口。]]';
+COMMENT ON ALERT server_subscriptions_paused IS '[[An error has paused a table of a subscription.|订阅中的表因错误而暂停。]]';
+COMMENT ON ALERT server_tenant_subscriptions_failing IS '[[Subscriptions of another tenant retry or have paused tables.|其他租户的订阅正在重试，或有表已暂停。]]';
 
 CREATE VIEW metric_rates AS
 SELECT at, name, coalesce(labels ->> 'node', '') AS node, labels, value,

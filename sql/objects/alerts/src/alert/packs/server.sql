@@ -63,3 +63,18 @@ CREATE ALERT IF NOT EXISTS server_archives_behind EVERY '1 minute' SEVERITY CRIT
   COMMENT 'The archive of a backup is five minutes late, or has had a gap within the last hour.'
 AS SELECT tenant, location, archived_until, last_gap_at, error FROM sys.backups
    WHERE archive IS NOT NULL AND (lag > archive + interval '5 minutes' OR last_gap_at > now() - interval '1 hour');
+
+CREATE ALERT IF NOT EXISTS server_subscriptions_paused EVERY '1 minute' KEYED BY (schema_name, name, remote_schema, remote_table)
+  COMMENT 'An error has paused a table of a subscription.'
+AS SELECT t.schema_name, t.name, t.remote_schema, t.remote_table, t.table_reason, s.held_bytes
+   FROM sys.subscription_tables t JOIN sys.subscriptions s USING (subscription_id)
+   WHERE t.table_state = 'paused' AND t.table_reason IS NOT NULL;
+
+CREATE ALERT IF NOT EXISTS server_tenant_subscriptions_failing EVERY '1 minute' KEYED BY (tenant) FOR '5 minutes'
+  COMMENT 'Subscriptions of another tenant retry or have paused tables.'
+AS SELECT labels ->> 'tenant' AS tenant, max(value) FILTER (WHERE name = 'sightline_subscription_errors') AS subscriptions,
+          max(value) FILTER (WHERE name = 'sightline_subscription_held_bytes') AS held_bytes
+   FROM sys.metrics
+   WHERE name IN ('sightline_subscription_errors', 'sightline_subscription_held_bytes') AND at > now() - interval '2 minutes'
+     AND labels ->> 'tenant' <> current_database()
+   GROUP BY 1 HAVING max(value) FILTER (WHERE name = 'sightline_subscription_errors') > 0;

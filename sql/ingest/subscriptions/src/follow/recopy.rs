@@ -1,0 +1,303 @@
+//! Copies one table while the others go on, and stops the tables that need it.
+//!
+//! The steps are those that [`Capture`] describes. The new rows, and any change of the table's columns, wait in a transaction of their
+//! own, which commits right after the batch that reaches the second fence. So a query sees the old rows until then, and afterwards
+//! the table at the same position as the others. Nothing of an interrupted copy is stored, and the table stays due.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use futures::TryStreamExt;
+use sightline_connectors::database::{Capture, CaptureSpec, RemoteName, Surveyed};
+use sightline_connectors::failure::{SCHEMA_CHANGED, is_row_error};
+use sightline_connectors::network::CONNECT_TIMEOUT;
+use sightline_foreign::server::Remote;
+use sightline_types::error::{Error, Result, SqlState};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout};
+
+use super::{Follower, interrupt_task, keep_alive, needs_person};
+use crate::batch::Batch;
+use crate::changes::Changes;
+use crate::options::RemovedPartitions;
+use crate::stopped::State;
+use crate::subscription::{Extra, show_remote_name, survey_tables};
+use crate::survey::{advise_restart, apply_survey, list_known, stop_table};
+use crate::tables::Subscribed;
+
+const SURVEY_INTERVAL: Duration = Duration::from_secs(30);
+/// The least time between surveys that events ask for.
+const SURVEY_PAUSE: Duration = Duration::from_secs(1);
+/// After a copy or a survey has failed for a passing reason.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+/// Once this much is held back for a table whose rows are still being read, the other tables wait too.
+const HELD_BYTES_MAX: usize = 64 << 20;
+
+/// What the last survey has found, and when the next is due.
+pub(super) struct Agenda {
+    surveyed: Vec<Surveyed>,
+    /// The stopped tables that have not been tried since.
+    queue: VecDeque<RemoteName>,
+    earliest_survey: Instant,
+    next_survey: Instant,
+}
+
+impl Agenda {
+    pub(super) fn new() -> Agenda {
+        let now = Instant::now();
+        Agenda { surveyed: Vec::new(), queue: VecDeque::new(), earliest_survey: now, next_survey: now }
+    }
+
+    pub(super) fn request_survey(&mut self) {
+        self.next_survey = self.next_survey.min(self.earliest_survey);
+    }
+
+    fn request_retry(&mut self) {
+        self.next_survey = self.next_survey.min(Instant::now() + RETRY_PAUSE);
+    }
+
+    fn find_table(&self, name: &RemoteName) -> Option<&Surveyed> {
+        self.surveyed.iter().find(|table| table.name == *name)
+    }
+}
+
+/// The copy of one table.
+pub(super) struct Recopy {
+    pub(super) number: usize,
+    /// The table's changes since the first fence, as far as they are not written.
+    pub(super) changes: Changes,
+    pub(super) held_bytes: usize,
+    phase: Phase,
+}
+
+enum Phase {
+    /// Before the first fence.
+    Attaching(Box<Batch>),
+    /// Dropping the set cancels its one task.
+    Reading(JoinSet<Result<Box<Batch>>>),
+    /// Before the second fence.
+    CatchingUp(Box<Batch>),
+}
+
+impl Follower<'_> {
+    /// Does the next step that does not depend on an event. It runs between reads.
+    pub(super) async fn advance_copies(&mut self, capture: &mut dyn Capture) -> Result<()> {
+        let position = self.task.progress.position.clone().unwrap_or_default();
+        let is_due = self.recopy.is_none() && Instant::now() >= self.agenda.next_survey;
+        if is_due && !self.is_partial && self.agenda.queue.is_empty() {
+            keep_alive(capture, &position, Box::pin(self.survey_source())).await?;
+        }
+        self.detached.drain(..).for_each(|number| capture.detach(number));
+        while let Some(name) = self.agenda.queue.pop_front_if(|_| self.recopy.is_none() && !self.is_partial) {
+            if keep_alive(capture, &position, Box::pin(self.prepare_copy(&name))).await? {
+                let number = self.tables.len() - 1;
+                capture.attach(number, &self.tables[number].remote).await?;
+            }
+        }
+        if keep_alive(capture, &position, Box::pin(self.continue_copy())).await? {
+            capture.set_fence().await?;
+        }
+        Ok(())
+    }
+
+    async fn survey_source(&mut self) -> Result<()> {
+        self.commit(None).await?;
+        let outcome = timeout(CONNECT_TIMEOUT, survey_tables(&self.remote, &self.spec)).await;
+        let now = Instant::now();
+        (self.agenda.earliest_survey, self.agenda.next_survey) = (now + SURVEY_PAUSE, now + SURVEY_INTERVAL);
+        // A server without a free connection can still stream.
+        let Ok(Ok(surveyed)) = outcome else {
+            self.agenda.request_retry();
+            return Ok(());
+        };
+        if apply_survey(self.task, &self.server, &self.spec, &surveyed).await? {
+            return Err(interrupt_task());
+        }
+        let (known, extra) = (list_known(self.task)?, Extra::read(&self.task.progress));
+        for number in 0..self.tables.len() {
+            let now = known.iter().find(|now| now.id == self.tables[number].id);
+            match now.filter(|now| extra.find_stopped(&now.remote.name).is_none()) {
+                Some(now) if self.is_followed[number] => self.tables[number] = now.clone(),
+                _ => self.unfollow_table(number),
+            }
+        }
+        let waiting = extra.stopped.iter().filter(|stopped| !matches!(stopped.state, State::Paused | State::Held));
+        self.agenda.queue = waiting.map(|stopped| stopped.to_remote_name()).collect();
+        self.agenda.surveyed = surveyed;
+        Ok(())
+    }
+
+    /// Begins the transaction of a copy, and adds the table under a new number. Returns whether it has.
+    async fn prepare_copy(&mut self, name: &RemoteName) -> Result<bool> {
+        let old = list_known(self.task)?.into_iter().find(|old| old.remote.name == *name);
+        let (Some(old), Some(now)) = (old, self.agenda.find_table(name)) else { return Ok(false) };
+        let mut batch = Box::new(Batch::begin(self.task, None).await?);
+        let state = Extra::read(&self.task.progress).find_stopped(name).map(|stopped| stopped.state);
+        if now.keeps_removed_rows && state != Some(State::Requested) && batch.has_rows(&old)? {
+            let message = format!("remote table \"{}\" has to be copied again", show_remote_name(name));
+            let error = Error::new(SCHEMA_CHANGED, message).detail("The copy would lose the rows that only it has.");
+            return stop_table(self.task, name, State::Held, &advise_restart(self.task, name, error))
+                .await
+                .map(|()| false);
+        }
+        let prepared = async {
+            let mut new = Subscribed::new(old.id, now.table.as_ref().map_err(Error::again)?.clone(), now.ids.clone());
+            Box::pin(new.replace(&mut batch.session, &self.task.object, &old)).await?;
+            batch.truncate(&new).map(|()| new)
+        };
+        match prepared.await {
+            Ok(new) => self.follow_table(new),
+            Err(error) if needs_person(&error) => {
+                return stop_table(self.task, name, State::Blocked, &error).await.map(|()| false);
+            }
+            Err(error) => return Err(error),
+        }
+        let (number, phase) = (self.tables.len() - 1, Phase::Attaching(batch));
+        self.recopy = Some(Recopy { number, changes: Changes::default(), held_bytes: 0, phase });
+        Ok(true)
+    }
+
+    /// Starts to read the rows at the first fence, and commits them at the second.
+    pub(super) async fn pass_fence(&mut self) -> Result<()> {
+        let Some(mut recopy) = self.recopy.take() else { return Ok(()) };
+        let table = self.tables[recopy.number].clone();
+        match recopy.phase {
+            Phase::Attaching(batch) => {
+                let mut tasks = JoinSet::new();
+                tasks.spawn(Box::pin(read_rows(batch, self.remote.clone(), self.spec.clone(), table)));
+                recopy.phase = Phase::Reading(tasks);
+                self.recopy = Some(recopy);
+                Ok(())
+            }
+            Phase::Reading(_) => Err(Error::internal("a fence was reached that nobody had set")),
+            Phase::CatchingUp(mut batch) => {
+                debug_assert!(!self.is_partial && self.open.is_empty(), "a fence follows a commit");
+                self.commit(None).await?;
+                let mut extra = Extra::read(&self.task.progress);
+                extra.stopped.retain(|stopped| !stopped.is_of(&table.remote.name));
+                let mut progress = extra.write(self.task.progress.clone());
+                progress.tables_copied_at.insert(table.id.0, self.task.database.engine.clock().now_us());
+                let swap = async {
+                    Box::pin(batch.apply_changes(&table, recopy.changes)).await?;
+                    batch.commit(self.task, progress).await
+                };
+                match swap.await {
+                    Err(error) if needs_person(&error) => self.fail_copy(recopy.number, error).await,
+                    outcome => outcome,
+                }
+            }
+        }
+    }
+
+    /// Bounds the changes that are held back. Returns whether the rows have just been read.
+    async fn continue_copy(&mut self) -> Result<bool> {
+        let Some(recopy) = &mut self.recopy else { return Ok(false) };
+        let (number, is_full) = (recopy.number, recopy.held_bytes > HELD_BYTES_MAX);
+        let outcome = match &mut recopy.phase {
+            Phase::Reading(tasks) => match if is_full { tasks.join_next().await } else { tasks.try_join_next() } {
+                Some(joined) => {
+                    let read = joined.map_err(|_| Error::internal("the copy of a table has panicked"))?;
+                    read.map(|batch| recopy.phase = Phase::CatchingUp(batch)).map(|()| true)
+                }
+                None => Ok(false),
+            },
+            Phase::CatchingUp(batch) if is_full => {
+                recopy.held_bytes = 0;
+                let changes = std::mem::take(&mut recopy.changes);
+                Box::pin(batch.apply_changes(&self.tables[number], changes)).await.map(|()| false)
+            }
+            Phase::Attaching(_) | Phase::CatchingUp(_) => Ok(false),
+        };
+        match outcome {
+            Err(error) => self.fail_copy(number, error).await.map(|()| false),
+            outcome => outcome,
+        }
+    }
+
+    /// Gives up the copy of a table, and decides when to try again.
+    pub(super) async fn fail_copy(&mut self, number: usize, error: Error) -> Result<()> {
+        let (name, error) = (self.tables[number].remote.name.clone(), self.remote.options.redact(error));
+        self.recopy = None;
+        self.unfollow_table(number);
+        let old = Extra::read(&self.task.progress).find_stopped(&name).map(|stopped| stopped.state);
+        let due = old.filter(|old| *old == State::Requested).unwrap_or(State::Due);
+        let state = if [SCHEMA_CHANGED, SqlState::UNDEFINED_TABLE, SqlState::UNDEFINED_COLUMN].contains(&error.code()) {
+            self.agenda.request_survey();
+            due
+        } else if is_row_error(&error) || error.code().as_str().starts_with("54") {
+            State::Paused
+        } else if needs_person(&error) {
+            State::Blocked
+        } else {
+            self.agenda.request_retry();
+            due
+        };
+        stop_table(self.task, &name, state, &error).await
+    }
+
+    /// Stops a table that the capture cannot follow.
+    pub(super) async fn detach_table(&mut self, number: usize, error: Error, has_lost_partition: bool) -> Result<()> {
+        if self.is_copying(number) {
+            return self.fail_copy(number, error).await;
+        }
+        let needs_consent =
+            !self.options.recopies || has_lost_partition && self.options.removed_partitions != RemovedPartitions::Drop;
+        let state = match error.code() == SCHEMA_CHANGED {
+            true if needs_consent => State::Held,
+            true => State::Due,
+            false => State::Paused,
+        };
+        if self.is_partial {
+            // Some of its void changes are in the batch.
+            return self.stop_running_table(number, state, error).await.and(Err(interrupt_task()));
+        }
+        self.commit(None).await?;
+        self.stop_running_table(number, state, error).await
+    }
+
+    /// Confines an error of a batch to the table that has caused it, if it can. The task starts again either way.
+    pub(super) async fn confine_error(&mut self, error: Error) -> Error {
+        let is_local = needs_person(&error) && error.code() != SqlState::INSUFFICIENT_PRIVILEGE;
+        let (number, state) = match (self.altered.take(), self.written.take()) {
+            (Some(number), _) if is_local => (number, if self.options.recopies { State::Due } else { State::Held }),
+            (_, Some(number)) if is_row_error(&error) => (number, State::Paused),
+            _ => return error,
+        };
+        self.stop_running_table(number, state, error).await.err().unwrap_or_else(interrupt_task)
+    }
+
+    /// # Errors
+    /// `error` itself, which pauses the subscription and so retains its position, if no other table would go on, or if the new copy
+    /// after a pause would lose rows.
+    async fn stop_running_table(&mut self, number: usize, state: State, error: Error) -> Result<()> {
+        let name = self.tables[number].remote.name.clone();
+        let error = self.remote.options.redact(error);
+        let error = if state == State::Held { advise_restart(self.task, &name, error) } else { error };
+        let stopped = Extra::read(&self.task.progress).stopped;
+        let is_alone = self.is_followed.iter().filter(|is_followed| **is_followed).count() == 1
+            && stopped.iter().all(|stopped| stopped.state.is_paused());
+        let keeps_rows = self.agenda.find_table(&name).is_some_and(|table| table.keeps_removed_rows);
+        if state.is_paused() && is_alone || state == State::Paused && keeps_rows {
+            return Err(error);
+        }
+        self.unfollow_table(number);
+        self.agenda.request_survey();
+        stop_table(self.task, &name, state, &error).await
+    }
+
+    pub(super) fn is_copying(&self, number: usize) -> bool {
+        self.recopy.as_ref().is_some_and(|recopy| recopy.number == number)
+    }
+}
+
+async fn read_rows(mut batch: Box<Batch>, remote: Remote, spec: CaptureSpec, table: Subscribed) -> Result<Box<Batch>> {
+    let mut chunks = remote.wrapper.copy_table(&remote.context, &remote.options, &spec, &table.remote).await?;
+    let (mut loader, mut memory) = (batch.open_loader(&table)?, remote.context.memory.open_reservation());
+    while let Some(chunk) = chunks.try_next().await? {
+        memory.resize(chunk.count_bytes())?;
+        batch.rows += chunk.count_rows() as u64;
+        Box::pin(batch.load_chunk(&mut loader, chunk)).await?;
+    }
+    batch.close_loader(loader).await?;
+    Ok(batch)
+}
