@@ -9,6 +9,7 @@ import uuid
 
 import fastavro
 from api import Api
+from kafka_broker import encode_field, encode_varint
 from test_file_sources import avro_file
 from test_files_read import FileTest, sheet
 
@@ -42,7 +43,44 @@ TYPES = [
 ]  # fmt: skip
 
 
+def encode_container(schema, record, codec=b"null"):
+    """A file with one record, whose schema no library checks."""
+    entries = b"".join(map(encode_field, [b"avro.schema", json.dumps(schema).encode(), b"avro.codec", codec]))
+    marker = bytes(range(16))
+    return b"Obj\x01" + encode_varint(2) + entries + b"\0" + marker + encode_varint(1) + encode_field(record) + marker
+
+
 class Avro(FileTest):
+    def test_what_decoding_does_not_need_is_not_checked(self):
+        state = {"type": "enum", "name": "状态", "symbols": ["in-stock", "售完"], "default": 0}
+        fields = [
+            {"name": "Order Id", "type": "int", "default": "0", "order": "any"},
+            {"name": "金额", "type": "string", "default": None, "doc": None},
+            {"name": "1-tags", "type": {"type": "array", "items": "int"}, "default": None, "aliases": "x"},
+            {"name": "state", "type": state},
+            {"name": "again", "type": ["null", "状态"]},
+        ]
+        record = b"\x0e\x02a\x00\x02\x02\x00"
+        for names in ({"name": ""}, {"name": "a-b", "namespace": "db-1.public"}, {"name": "e", "type": "error"}):
+            call = self.call(encode_container({"type": "record", "fields": fields} | names, record), "avro")
+            self.assertEqual(self.db.run(f"SELECT * FROM {call}"), "7|a|{}|售完|in-stock")
+        self.assertEqual(self.db.run(f'SELECT "金额" FROM {call}'), "a")
+
+    def test_what_decoding_needs_is_checked(self):
+        one = {"name": "a", "type": "int"}
+        refused = [
+            ([{"name": "a", "type": "integer"}], 'type "integer" is not defined'),
+            ([{"name": "a", "type": {"type": "fixed", "name": "f"}}], "no valid size"),
+            ([{"name": "a"}], "a type is missing"),
+            ([one, one], "two fields"),
+            ([{"name": "a", "type": "row"}], "nested too deeply"),
+        ]
+        for fields, error in refused:
+            call = self.call(encode_container({"type": "record", "name": "row", "fields": fields}, b"\0"), "avro")
+            self.assertRegex(self.db.error(f"SELECT * FROM {call}"), f"^22P04 .*{error}")
+        call = self.call(encode_container("int", b"\0", b"xz"), "avro")
+        self.assertRegex(self.db.error(f"SELECT * FROM {call}"), '^22P04 Avro codec "xz" is not supported')
+
     def test_the_schema_gives_the_types(self):
         data = avro_file({name: kind for name, kind, *_ in TYPES}, [{name: value for name, _, value, *_ in TYPES}])
         self.db.run("SET TimeZone = 'Asia/Shanghai'; SET DateStyle = 'ISO, DMY'")

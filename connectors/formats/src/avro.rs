@@ -4,16 +4,19 @@ mod columns;
 pub(crate) mod container;
 mod datum;
 mod registry;
+pub(crate) mod schema;
 
 use sightline_connectors::Context;
 use sightline_connectors::stream::SourceSpec;
 use sightline_types::codec::scalar::text_of;
 use sightline_types::error::Result;
 
-use self::datum::{Input, WriterSchema};
-use self::registry::{Registry, split_header};
+use self::datum::Input;
+use self::registry::Registry;
+use self::schema::WriterSchema;
 use crate::json::JsonDecoder;
 use crate::row::Row;
+use crate::topic::{NEW_ROW, Wrapping, advise_key_format, split_header};
 use crate::{refuse_definition, refuse_message};
 
 pub(crate) struct AvroDecoder {
@@ -21,6 +24,8 @@ pub(crate) struct AvroDecoder {
     json: JsonDecoder,
     /// The current message as JSON.
     text: String,
+    /// The id of the schema whose aliases `json` follows.
+    followed: Option<u32>,
 }
 
 enum Schemas {
@@ -41,7 +46,7 @@ impl AvroDecoder {
                 return Err(refuse_definition("FORMAT avro needs either the option schema or the option registry_url"));
             }
         };
-        Ok(AvroDecoder { schemas, json: JsonDecoder::new(spec)?, text: String::new() })
+        Ok(AvroDecoder { schemas, json: JsonDecoder::new(spec)?, text: String::new(), followed: None })
     }
 
     pub(crate) fn needs_schema(&self, message: &[u8]) -> bool {
@@ -69,29 +74,44 @@ impl AvroDecoder {
         }
     }
 
-    pub(crate) fn decode(&mut self, message: &[u8], row: &mut Row) -> Result<()> {
-        self.write_json(message)?;
-        self.json.decode(&self.text, row)
+    /// Returns false if the message reports a deletion.
+    pub(crate) fn decode(&mut self, message: &[u8], wrapping: Wrapping, row: &mut Row) -> Result<bool> {
+        self.write_json(message, wrapping.has_envelope.then_some(NEW_ROW))?;
+        let Some(text) = wrapping.open_value(&self.text)? else { return Ok(false) };
+        self.json.decode(text, row).map(|()| true)
     }
 
     /// A key has a schema only through the registry. Any other is text or JSON.
-    pub(crate) fn decode_key(&mut self, key: &[u8], column: Option<usize>, row: &mut Row) -> Result<()> {
+    pub(crate) fn decode_key(
+        &mut self,
+        key: &[u8],
+        wrapping: Wrapping,
+        column: Option<usize>,
+        row: &mut Row,
+    ) -> Result<()> {
         if matches!(self.schemas, Schemas::Inline(_)) || split_header(key).is_none() {
-            return self.json.decode_key(text_of(key)?, column, row);
+            // It has no aliases either.
+            self.json.follow_aliases(&WriterSchema::NULL, None);
+            self.followed = None;
+            let text = text_of(key).map_err(advise_key_format)?;
+            return self.json.decode_key(wrapping.open_key(text)?, column, row);
         }
-        self.write_json(key)?;
+        self.write_json(key, None)?;
         self.json.decode_key(&self.text, column, row)
     }
 
-    fn write_json(&mut self, message: &[u8]) -> Result<()> {
-        let (schema, datum) = match &self.schemas {
-            Schemas::Inline(schema) => (&**schema, message),
+    fn write_json(&mut self, message: &[u8], below: Option<&str>) -> Result<()> {
+        let (id, schema, datum) = match &self.schemas {
+            Schemas::Inline(schema) => (0, &**schema, message),
             Schemas::Registry(registry) => {
                 let unframed = || refuse_message("the Avro message does not start with a zero byte and a schema id");
                 let (id, datum) = split_header(message).ok_or_else(unframed)?;
-                (registry.get_schema(id)?, datum)
+                (id, registry.get_schema(id)?, datum)
             }
         };
+        if self.followed.replace(id) != Some(id) {
+            self.json.follow_aliases(schema, below);
+        }
         let mut input = Input(datum);
         self.text.clear();
         schema.write_json(&mut input, &mut self.text)?;

@@ -7,6 +7,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::json::lexer::{Lexer, Result as LexResult};
 use sightline_types::sql_type::SqlType;
 
+use crate::avro::schema::WriterSchema;
 use crate::path::{Child, JsonPath, Step, read_document, take_value, unquote, visit_children};
 use crate::refuse_message;
 use crate::row::{Epoch, Row, has_date};
@@ -22,6 +23,8 @@ pub(crate) struct JsonDecoder {
     needs_object: bool,
     epoch: Option<Epoch>,
     validator: Option<Validator>,
+    /// Whether `root` was built for an Avro schema with aliases.
+    follows_aliases: bool,
 }
 
 #[derive(Default)]
@@ -32,6 +35,8 @@ struct Node {
 
 struct Column {
     name: String,
+    /// As it was declared.
+    path: JsonPath,
     /// The conversion of the value, or of an array's elements.
     conversion: Conversion,
     is_array: bool,
@@ -77,11 +82,31 @@ impl JsonDecoder {
                 conversion,
                 is_array,
                 has_path,
-                gathered: path.has_wildcard().then_some(path),
+                gathered: path.has_wildcard().then(|| path.clone()),
+                path,
             });
         }
         let validator = spec.format_options.get("json_schema").map(Validator::new).transpose()?;
-        Ok(JsonDecoder { root, columns, needs_object, epoch: Epoch::from_options(&spec.format_options)?, validator })
+        let epoch = Epoch::from_options(&spec.format_options)?;
+        Ok(JsonDecoder { root, columns, needs_object, epoch, validator, follows_aliases: false })
+    }
+
+    /// Makes the columns read the fields of this schema that formerly had their names. Rows are its field `below`, or its root.
+    pub(crate) fn follow_aliases(&mut self, schema: &WriterSchema, below: Option<&str>) {
+        if !std::mem::replace(&mut self.follows_aliases, schema.has_aliases()) && !schema.has_aliases() {
+            return;
+        }
+        self.root = Node::default();
+        for (index, column) in self.columns.iter_mut().enumerate() {
+            let mut path = column.path.clone();
+            let is_same: fn(&str, &str) -> bool = if column.has_path { |a, b| a == b } else { is_same_name };
+            schema.follow_aliases(below, &mut path.steps, is_same);
+            if path.has_wildcard() {
+                column.gathered = Some(path);
+            } else {
+                self.root.insert(&path.steps, index);
+            }
+        }
     }
 
     pub(crate) fn decode(&self, message: &str, row: &mut Row) -> Result<()> {

@@ -10,6 +10,7 @@ mod json;
 mod path;
 mod pattern;
 mod row;
+mod topic;
 mod validation;
 mod workload;
 
@@ -30,6 +31,7 @@ pub use self::json::quote_special_numbers;
 pub use self::path::{JsonPath, find_field_name};
 use self::pattern::PatternDecoder;
 use self::row::Row;
+use self::topic::Wrapping;
 
 const JSON_OPTIONS: &[OptionSpec] =
     &[OptionSpec::plain("json_schema"), OptionSpec::plain("epoch_unit"), OptionSpec::plain("date_order")];
@@ -104,6 +106,7 @@ pub fn check_format(spec: &SourceSpec) -> Result<&str> {
 /// Decodes the messages of one source.
 pub struct Decoder {
     format: Format,
+    wrapping: Wrapping,
     dates: DateRewriter,
     row: Row,
 }
@@ -128,7 +131,30 @@ impl Decoder {
             "pattern" => Format::Pattern(PatternDecoder::new(spec)?),
             other => return Err(refuse_definition(format!("FORMAT {other} is available only for TYPE file"))),
         };
-        Ok(Decoder { format, dates: DateRewriter::new(spec)?, row: Row::new(spec.columns.len()) })
+        let (dates, row) = (DateRewriter::new(spec)?, Row::new(spec.columns.len()));
+        Ok(Decoder { format, wrapping: Wrapping::default(), dates, row })
+    }
+
+    /// As [`new`](Self::new), for a topic. JSON may have a registry's header, and the source's option `envelope` applies.
+    ///
+    /// # Errors
+    /// 22023.
+    pub fn for_topic(spec: &SourceSpec) -> Result<Decoder> {
+        let decoder = Decoder::new(spec)?;
+        let wrapping = Wrapping::parse(spec, matches!(decoder.format, Format::Json(_) | Format::Avro(_)))?;
+        Ok(Decoder { wrapping, ..decoder })
+    }
+
+    /// Whether messages are change events, which may report a deletion.
+    pub fn has_envelope(&self) -> bool {
+        self.wrapping.has_envelope
+    }
+
+    /// For the JSON of a file's records: makes the columns read the fields that formerly had their names.
+    pub fn follow_aliases(&mut self, container: &AvroContainer) {
+        if let Format::Json(json) = &mut self.format {
+            json.follow_aliases(&container.schema, None);
+        }
     }
 
     /// Whether [`prepare`](Self::prepare) must run before this message is decoded.
@@ -162,20 +188,46 @@ impl Decoder {
 
     /// Adds one row, which has the declared columns and then `hidden`, or one reject.
     pub fn decode(&mut self, message: &[u8], origin: &str, hidden: &[Option<&str>], chunk: &mut ChunkBuilder) {
-        self.row.clear();
-        let decoded = match &mut self.format {
-            Format::Json(json) => text_of(message).and_then(|text| json.decode(text, &mut self.row)),
-            Format::Csv(csv) => text_of(message).and_then(|text| csv.decode(text, &mut self.row)),
-            Format::Avro(avro) => avro.decode(message, &mut self.row),
-            Format::Pattern(pattern) => text_of(message).and_then(|text| pattern.decode(text, &mut self.row)),
-        };
-        match decoded.and_then(|()| self.dates.rewrite_row(&mut self.row)) {
-            Ok(()) => {
+        self.decode_change(message, origin, hidden, chunk);
+    }
+
+    /// As [`decode`](Self::decode). For a change event that reports a deletion it adds nothing, and returns false.
+    pub fn decode_change(
+        &mut self,
+        message: &[u8],
+        origin: &str,
+        hidden: &[Option<&str>],
+        chunk: &mut ChunkBuilder,
+    ) -> bool {
+        match self.read_row(message) {
+            Ok(false) => return false,
+            Ok(true) => {
                 self.row.push_values(hidden, chunk);
                 chunk.end_message(origin, message);
             }
             Err(error) => chunk.reject(origin, message, error),
         }
+        true
+    }
+
+    fn read_row(&mut self, message: &[u8]) -> Result<bool> {
+        let (row, wrapping) = (&mut self.row, self.wrapping);
+        row.clear();
+        match &mut self.format {
+            Format::Json(json) => match wrapping.open_value(wrapping.read_json(message)?)? {
+                Some(text) => json.decode(text, row)?,
+                None => return Ok(false),
+            },
+            Format::Csv(csv) => csv.decode(text_of(message)?, row)?,
+            Format::Avro(avro) => {
+                if !avro.decode(message, wrapping, row)? {
+                    return Ok(false);
+                }
+            }
+            Format::Pattern(pattern) => pattern.decode(text_of(message)?, row)?,
+        }
+        wrapping.check_row(row)?;
+        self.dates.rewrite_row(row).map(|()| true)
     }
 
     /// Adds one tombstone or one reject. A key with fields sets the columns that it has; any other sets `key_column`.
@@ -188,12 +240,13 @@ impl Decoder {
         chunk: &mut ChunkBuilder,
     ) {
         self.row.clear();
-        let row = &mut self.row;
+        let (row, wrapping) = (&mut self.row, self.wrapping);
+        let read_text = || wrapping.read_key(key).and_then(|text| wrapping.open_key(text));
         let decoded = match &mut self.format {
-            Format::Json(json) => text_of(key).and_then(|text| json.decode_key(text, key_column, row)),
-            Format::Csv(csv) => text_of(key).and_then(|text| csv.decode_key(text, key_column, row)),
-            Format::Avro(avro) => avro.decode_key(key, key_column, row),
-            Format::Pattern(_) => text_of(key).map(|text| row.set_key(key_column, text)),
+            Format::Json(json) => read_text().and_then(|text| json.decode_key(text, key_column, row)),
+            Format::Csv(csv) => read_text().and_then(|text| csv.decode_key(text, key_column, row)),
+            Format::Avro(avro) => avro.decode_key(key, wrapping, key_column, row),
+            Format::Pattern(_) => read_text().map(|text| row.set_key(key_column, text)),
         };
         match decoded.and_then(|()| self.dates.rewrite_row(&mut self.row)) {
             Ok(()) if self.row.has_values() => {

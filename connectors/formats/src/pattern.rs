@@ -1,5 +1,7 @@
 //! Decodes a log line with a regular expression whose named groups are the columns. Matching takes linear time.
 
+mod presets;
+
 use regex::{CaptureLocations, Regex, RegexBuilder};
 use sightline_connectors::stream::SourceSpec;
 use sightline_types::error::Result;
@@ -11,25 +13,6 @@ use crate::{refuse_definition, refuse_message};
 
 const COMPILED_BYTES_MAX: usize = 8 << 20;
 
-const COMMON: &str = concat!(
-    r#"^(?<client>[^ ]+) (?<ident>[^ ]+) (?<username>[^\[]+?) \[(?<time>[^\]]+)\] "#,
-    r#""(?<request>(?<method>[A-Z]+) (?<path>(?:[^ "\\]|\\.)+)(?: (?<protocol>[^ "]+))?|(?:[^"\\]|\\.)*)" "#,
-    r"(?<status>[0-9]{3}|-) (?<bytes>[0-9]+|-)",
-);
-const COMBINED_END: &str = r#" "(?<referrer>(?:[^"\\]|\\.)*)" "(?<user_agent>(?:[^"\\]|\\.)*)""#;
-const NGINX_ERROR: &str = concat!(
-    r"^(?<time>[0-9]{4}/[0-9]{2}/[0-9]{2} [0-9:]{8}) \[(?<level>[a-z]+)\] (?<pid>[0-9]+)#(?<tid>[0-9]+): ",
-    r"(?:\*(?<connection>[0-9]+) )?(?<message>.*)",
-);
-/// RFC 3164, and the files of rsyslog with either kind of timestamp.
-const SYSLOG: &str = concat!(
-    r"^(?:<(?<priority>[0-9]{1,3})>)?(?<time>[A-Z][a-z]{2} [ 0-9][0-9] [0-9:]{8}|[0-9]{4}-[^ ]+) (?<host>[^ ]+) ",
-    r"(?:(?<program>[^ \[:]+)(?:\[(?<pid>[0-9]+)\])?: ?)?(?<message>.*)",
-);
-const RFC5424: &str = concat!(
-    r"^<(?<priority>[0-9]{1,3})>1 (?<time>[^ ]+) (?<host>[^ ]+) (?<program>[^ ]+) (?<pid>[^ ]+) (?<message_id>[^ ]+) ",
-    r"(?<data>-|(?:\[(?:[^\]\\]|\\.)*\])+)(?: \x{feff}?(?<message>.*))?",
-);
 const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
 pub(crate) struct PatternDecoder {
@@ -37,6 +20,7 @@ pub(crate) struct PatternDecoder {
     locations: CaptureLocations,
     columns: Vec<Column>,
     null: Option<String>,
+    has_escapes: bool,
     epoch: Option<Epoch>,
 }
 
@@ -50,14 +34,10 @@ struct Column {
 impl PatternDecoder {
     pub(crate) fn new(spec: &SourceSpec) -> Result<PatternDecoder> {
         let options = &spec.format_options;
-        let preset = options.choose("preset", &["common", "combined", "nginx_error", "syslog", "rfc5424"])?;
+        let preset = options.choose("preset", &presets::NAMES)?;
         let pattern = match (options.get("pattern"), preset) {
             (Some(pattern), None) => pattern.to_string(),
-            (None, Some("common")) => COMMON.to_string(),
-            (None, Some("combined")) => format!("{COMMON}{COMBINED_END}"),
-            (None, Some("nginx_error")) => NGINX_ERROR.to_string(),
-            (None, Some("syslog")) => SYSLOG.to_string(),
-            (None, Some(_)) => RFC5424.to_string(),
+            (None, Some(preset)) => presets::build_pattern(preset),
             _ => return Err(refuse_definition("FORMAT pattern needs either the option pattern or the option preset")),
         };
         let regex = RegexBuilder::new(&pattern).size_limit(COMPILED_BYTES_MAX).build().map_err(|error| {
@@ -82,6 +62,7 @@ impl PatternDecoder {
             regex,
             columns,
             null,
+            has_escapes: preset.is_some_and(presets::has_escapes),
             epoch: Epoch::from_options(options)?,
         })
     }
@@ -99,6 +80,7 @@ impl PatternDecoder {
             match (column.has_date.then(|| rewrite_log_time(text)).flatten(), &self.epoch) {
                 (Some(time), _) => row.set(index, &time),
                 (None, Some(epoch)) if column.has_date => row.write(index, |out| epoch.write(text, out))?,
+                (None, _) if self.has_escapes => row.set(index, &presets::unescape(text)),
                 (None, _) => row.set(index, text),
             }
         }

@@ -33,6 +33,11 @@ impl Row {
         self.values[column].clone().map(|range| &self.text[range])
     }
 
+    /// Omits NULL.
+    pub(crate) fn list_values(&self) -> impl Iterator<Item = &str> {
+        (0..self.values.len()).filter_map(|column| self.get(column))
+    }
+
     pub(crate) fn set(&mut self, column: usize, value: &str) {
         self.values[column] = Some(self.text.len()..self.text.len() + value.len());
         self.text.push_str(value);

@@ -6,8 +6,8 @@ use sightline_types::codec::scalar::text_of;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
-use super::columns::{choose_type, list_fields};
-use super::datum::{Input, WriterSchema, is_truncation, refuse_data};
+use super::datum::{Input, is_truncation, refuse_data};
+use super::schema::WriterSchema;
 use crate::refuse_message;
 
 const MAGIC: &[u8] = b"Obj\x01";
@@ -16,7 +16,7 @@ const BLOCK_RECORDS_MAX: u64 = 1 << 24;
 
 /// The header of a file.
 pub struct AvroContainer {
-    schema: WriterSchema,
+    pub(crate) schema: WriterSchema,
     codec: Codec,
     marker: [u8; 16],
 }
@@ -48,20 +48,22 @@ impl AvroContainer {
                 Ok(())
             })?;
             let marker = input.take_array()?;
-            let codec =
-                codec.parse().map_err(|_| refuse_message(format!("Avro codec \"{codec}\" is not supported")))?;
+            let codec = codec.parse().map_err(|_| {
+                refuse_message(format!("Avro codec \"{codec}\" is not supported"))
+                    .hint("Write the file with deflate, snappy or zstandard, or without a codec.")
+            })?;
             Ok(AvroContainer { schema: WriterSchema::parse(schema, &[])?, codec, marker })
         })
     }
 
     /// The names and types of the fields, if the file's values are records.
     pub fn list_fields(&self) -> Option<Vec<(String, SqlType)>> {
-        list_fields(&self.schema.root, &self.schema.named)
+        self.schema.list_fields()
     }
 
     /// The type of a whole value.
     pub fn choose_type(&self) -> SqlType {
-        choose_type(&self.schema.root, &self.schema.named)
+        self.schema.choose_type(&self.schema.root)
     }
 
     /// Reads the block at the start of `data`, and returns its length. None if more input is needed.

@@ -10,7 +10,7 @@ use sightline_connectors::failure::{REMOTE_ERROR, report_bad_response};
 use sightline_connectors::options::{Options, refuse_option};
 use sightline_types::error::{Error, Result, SqlState};
 
-use super::datum::WriterSchema;
+use super::schema::WriterSchema;
 use crate::refuse_message;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -28,12 +28,6 @@ pub(crate) struct Registry {
     results: HashMap<u32, Result<WriterSchema>>,
     /// Those of `results` that the registry did not know. It may have been behind its other nodes.
     unknown: HashSet<u32>,
-}
-
-/// Returns the schema id and the datum of a message.
-pub(crate) fn split_header(message: &[u8]) -> Option<(u32, &[u8])> {
-    let (id, datum) = message.strip_prefix(&[0])?.split_first_chunk()?;
-    Some((u32::from_be_bytes(*id), datum))
 }
 
 impl Registry {
