@@ -1,5 +1,5 @@
 """A scripted Kafka broker with one topic, for what librdkafka's mock lacks: TLS, SASL, transactions, seeking by time,
-retention, new partitions and damaged data. It offers old versions of the requests, and the mock offers new ones.
+retention, elections, new partitions and damaged data. It offers old versions of the requests, and the mock new ones.
 """
 
 import base64
@@ -16,7 +16,7 @@ from collections import namedtuple
 FETCH, LIST_OFFSETS, METADATA, SASL_HANDSHAKE, API_VERSIONS, SASL_AUTHENTICATE = 1, 2, 3, 17, 18, 36
 VERSIONS = {FETCH: 4, LIST_OFFSETS: 2, METADATA: 4, SASL_HANDSHAKE: 1, API_VERSIONS: 0, SASL_AUTHENTICATE: 0}
 OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, TOPIC_DENIED, UNSUPPORTED_MECHANISM, LOGIN_FAILED = 1, 3, 29, 33, 58
-UNSUPPORTED_VERSION = 35
+LEADER_NOT_AVAILABLE, NOT_LEADER, UNSUPPORTED_VERSION = 5, 6, 35
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 
 Batch = namedtuple("Batch", "base end time data")
@@ -70,10 +70,10 @@ class Input(io.BytesIO):
 
 
 class Partition:
-    """Retention is simulated by raising `start`."""
+    """Retention is simulated by raising `start`, and compaction of the last batches by raising `compacted_end`."""
 
     def __init__(self):
-        self.batches, self.start = [], 0
+        self.batches, self.start, self.compacted_end, self.has_leader = [], 0, 0, True
         # Of the leader that writes new batches.
         self.epoch = 0
         # By producer, the first offset of its open transaction.
@@ -83,7 +83,7 @@ class Partition:
 
     @property
     def end(self):
-        return self.batches[-1].end if self.batches else 0
+        return max(self.batches[-1].end if self.batches else 0, self.compacted_end)
 
     @property
     def stable_end(self):
@@ -119,6 +119,7 @@ class Partition:
         """Returns the response after the partition's number, and whether it is worth sending at once."""
         stable_end = self.stable_end
         code = 0 if self.start <= offset <= self.end else OFFSET_OUT_OF_RANGE
+        code = code if self.has_leader else NOT_LEADER
         data = b"".join(batch.data for batch in self.batches if not code and offset < batch.end <= stable_end)
         aborted = [struct.pack("!qq", producer, first) for producer, first, last in self.aborted if last >= offset]
         return struct.pack("!hqq", code, self.end, stable_end) + encode_array(aborted) + encode_bytes(
@@ -132,6 +133,8 @@ class ScriptedBroker:
     def __init__(self, tls=None, login=None):
         self.topic, self.partitions, self.topic_error = "events", [Partition()], 0
         self.login = login
+        # So many of the next requests for metadata find no topic, as just after a start.
+        self.topic_misses = 0
         # Whether it ends SCRAM with a wrong signature, as a broker that does not know the password would.
         self.signs_wrongly = False
         self.closed = threading.Event()
@@ -180,10 +183,15 @@ class ScriptedBroker:
     def describe_topic(self, request):
         topic = request.read_string() if request.unpack("!i")[0] > 0 else self.topic
         code = self.topic_error if topic == self.topic else UNKNOWN_TOPIC
+        if self.topic_misses:
+            code, self.topic_misses = UNKNOWN_TOPIC, self.topic_misses - 1
         (host, port), one, null = self.advertised, struct.pack("!i", 1), struct.pack("!h", -1)
         brokers = encode_array([one + encode_string(host) + struct.pack("!i", port) + null])
-        numbers = range(0 if code else len(self.partitions))
-        partitions = [struct.pack("!hi", 0, number) + one + encode_array([one]) * 2 for number in numbers]
+        states = [(0, 1) if each.has_leader else (LEADER_NOT_AVAILABLE, -1) for each in self.partitions if not code]
+        partitions = [
+            struct.pack("!hii", error, number, leader) + encode_array([one]) * 2
+            for number, (error, leader) in enumerate(states)
+        ]
         described = struct.pack("!h", code) + encode_string(topic) + b"\0" + encode_array(partitions)
         return brokers + null + one + encode_array([described])
 

@@ -52,6 +52,19 @@ def encode_avro(schema, value, schema_id=None):
     return (b"" if schema_id is None else struct.pack("!bI", 0, schema_id)) + output.getvalue()
 
 
+def encode_change(operation, before=None, after=None):
+    return {"before": before, "after": after, "source": {"id": 99, "table": "users"}, "op": operation, "ts_ms": 1}
+
+
+def add_connect_schema(payload):
+    """As Kafka Connect's JsonConverter writes by default."""
+    return json.dumps({"schema": {"type": "struct", "fields": [], "optional": False}, "payload": payload})
+
+
+def define_record(name, /, **fields):
+    return {"type": "record", "name": name, "fields": [{"name": key, "type": kind} for key, kind in fields.items()]}
+
+
 class Topics(StreamTest):
     @classmethod
     def setUpClass(cls):
@@ -192,6 +205,93 @@ class Topics(StreamTest):
         self.produce([encode_avro(ORDER, {"id": n} | ORDER_FIELDS, 5) for n in (1, 2)])
         self.assertEqual(self.db.run(SELECT), "1,2")
 
+    def register(self, schema_id, schema):
+        self.registry.answers[f"schemas/ids/{schema_id}"] = lambda _: (200, json.dumps({"schema": json.dumps(schema)}))
+
+    def create_mirror(self, columns="id bigint PRIMARY KEY, name text"):
+        self.db.run(f"""
+            CREATE TABLE t ({columns});
+            CREATE PIPELINE p MANUAL INTO t ON CONFLICT (id) DO UPDATE ON ERROR DEAD LETTER INTO bad AS SELECT * FROM s
+        """)
+
+    def test_json_with_the_header_of_a_registry(self):
+        header = struct.pack("!bI", 0, 300)
+        self.create_topic("id bigint, name text", partitions=1, on_null="delete", key_column="id")
+        self.create_mirror()
+        keys = {1: header + b'{"id": 1}', 2: b"2", 345: header + b"345"}
+        self.produce([(key, header + b'{"id": %d}' % n) for n, key in keys.items()])
+        self.produce([(keys[1], None), (keys[345], None)])
+        self.assertEqual((self.run_pipeline(), self.db.run(LOADED)), ("", "2,345"))
+        # The last key could also be a long.
+        self.assertEqual(self.db.run("SELECT position, code FROM bad"), "partition 0, offset 4|22021")
+        self.db.run("ALTER SOURCE s SET (key_format = 'registry')")
+        self.produce([(keys[345], None)])
+        self.assertEqual((self.run_pipeline(), self.db.run(LOADED)), ("", "2"))
+
+    def test_tombstones_with_binary_keys(self):
+        self.create_topic("id bigint, name text", partitions=1, on_null="delete", key_column="id", key_format="integer")
+        self.create_mirror()
+        # The last is also the text "1234".
+        keys = {
+            n: struct.pack(size, n) for n, size in [(4, "!q"), (1, "!q"), (-2, "!i"), (3, "!h"), (0x31323334, "!i")]
+        }
+        self.produce([(key, json.dumps({"id": n})) for n, key in keys.items()])
+        self.assertEqual(self.db.run("SELECT bool_and(_key = id::text) FROM s"), "t")
+        self.produce([(key, None) for key in [*list(keys.values())[1:], b"4"]])
+        self.assertEqual((self.run_pipeline(), self.db.run(LOADED)), ("", "4"))
+        self.assertEqual(self.db.run("SELECT reason FROM bad"), "the key is not an integer of 2, 4 or 8 bytes")
+
+    def test_debezium_events_in_json(self):
+        columns = "id bigint PRIMARY KEY, name text, day date, at timestamp"
+        times = {"day": "2026-01-05Z", "at": "2026-01-05T10:00:00.5Z"}
+        changes = [
+            *((n, encode_change("r", after={"id": n, "name": "old"})) for n in (1, 2, 3, 4)),
+            (1, encode_change("u", after={"id": 1, "name": "new"} | times)),
+            (2, encode_change("d", before={"id": 2, "name": None})),
+            (2, None),
+            # Without its tombstone, and without its event.
+            (3, encode_change("d", before={"id": 3, "name": None})),
+            (4, None),
+            (3, encode_change("c", after={"id": 3, "name": "again"})),
+            (1, encode_change("u", after={"id": 1, "name": "__debezium_unavailable_value"})),
+            (1, encode_change("t")),
+            (5, {"id": 5}),
+        ]
+        for encode in (add_connect_schema, json.dumps):
+            self.db.run("DROP PIPELINE IF EXISTS p; DROP TABLE IF EXISTS t, bad")
+            self.create_topic(columns.replace(" PRIMARY KEY", ""), partitions=1, envelope="debezium", on_null="delete")
+            self.create_mirror(columns)
+            self.produce([(encode({"id": n}), change and encode(change)) for n, change in changes])
+            self.assertEqual(self.run_pipeline(), "")
+            self.assertEqual(self.db.run("TABLE t ORDER BY id"), "1|new|2026-01-05|2026-01-05 10:00:00.5\n3|again||")
+            reasons = self.db.run("SELECT reason FROM bad ORDER BY position").splitlines()
+            for reason, expected in zip(reasons, ["a large value", "truncated", "not a change event"], strict=True):
+                self.assertIn(expected, reason)
+
+    def test_debezium_events_in_avro_with_a_renamed_field(self):
+        key, versions = define_record("Key", id="long"), {}
+        self.register(20, key)
+        for schema_id, name in [(21, {"name": "name"}), (22, {"name": "full_name", "aliases": ["name"]})]:
+            row = define_record("Value", id="long")
+            row["fields"].append(name | {"type": "string"})
+            versions[schema_id] = define_record("Envelope", before=["null", row], after=["null", "Value"], op="string")
+            self.register(schema_id, versions[schema_id] | {"namespace": "db-1.public.users"})
+        changes = [
+            (1, 21, encode_change("c", after={"id": 1, "name": "a"})),
+            (2, 22, encode_change("c", after={"id": 2, "full_name": "b"})),
+            (3, 21, encode_change("c", after={"id": 3, "name": "c"})),
+            (1, 22, encode_change("d", before={"id": 1, "full_name": ""})),
+            (4, 22, encode_change("c", after={"id": 4, "full_name": "d"})),
+        ]
+        encoding = f"avro (registry_url = '{self.registry.url('')}')"
+        self.create_topic("id bigint, name text", encoding, partitions=1, envelope="debezium", on_null="delete")
+        self.create_mirror()
+        self.produce(
+            [(encode_avro(key, {"id": n}, 20), encode_avro(versions[at], change, at)) for n, at, change in changes]
+        )
+        self.assertEqual((self.run_pipeline(), self.db.run("TABLE bad")), ("", ""))
+        self.assertEqual(self.db.run("TABLE t ORDER BY id"), "2|b\n3|c\n4|d")
+
     def test_avro_with_a_registry(self):
         def serve(schema):
             login = "Basic " + base64.b64encode(f"ann:{PASSWORD}".encode()).decode()
@@ -240,6 +340,9 @@ class Topics(StreamTest):
             ("topic", {"topic": None}),
             ("topic", {"topic": "a b"}),
             ("start", {"start": "now"}),
+            ("on_gap", {"on_gap": "latest"}),
+            ("envelope", {"envelope": "maxwell"}),
+            ("key_format", {"key_format": "long"}),
             ("sslmode", {"sslmode": "prefer"}),
             ("sslrootcert", {"sslrootcert": "ca.crt"}),
             ("key_column", {"on_null": "delete", "key_column": "missing"}),
@@ -336,6 +439,109 @@ class Topics(StreamTest):
         self.broker.topic_error = TOPIC_DENIED
         self.db.run(self.define_source())
         self.assert_fails(SELECT, '^42501 .*topic "events"')
+
+    def test_a_topic_that_a_starting_broker_does_not_know_yet(self):
+        self.start_broker()
+        self.db.run(self.define_source())
+        self.broker.topic_misses = 2
+        self.assertEqual(self.db.run(SELECT), "1,2")
+        self.broker.topic_misses = 2
+        self.db.run(PIPELINE)
+        self.wait_result(LOADED, "1,2")
+        self.db.run("ALTER PIPELINE p PAUSE")
+        self.log.append(encode_ids(3))
+        self.broker.topic_misses = 2
+        self.db.run("ALTER PIPELINE p RESUME")
+        self.wait_result(LOADED, "1,2,3")
+
+    @unittest.skipUnless(SOAK, "a missing topic is reported after 10 seconds")
+    def test_a_missing_topic_pauses_only_a_pipeline_that_has_never_read_it(self):
+        self.start_broker()
+        self.broker.topic = "other"
+        self.db.run(f"{self.define_source()}; {PIPELINE}")
+        self.assertIn('topic "events" does not exist', self.wait_paused())
+        self.broker.topic = "events"
+        self.db.run("ALTER PIPELINE p RESUME")
+        self.wait_result(LOADED, "1,2")
+        self.db.run("ALTER PIPELINE p PAUSE")
+        self.broker.topic = "other"
+        self.db.run("ALTER PIPELINE p RESUME")
+        self.wait_result("SELECT state, reason LIKE '%does not exist%' FROM sys.pipelines", "retrying|t")
+        self.log.append(encode_ids(3))
+        self.broker.topic = "events"
+        self.wait_result(LOADED, "1,2,3")
+
+    def test_a_partition_without_a_leader_does_not_hold_up_the_others(self):
+        self.start_broker()
+        self.add_partition(10)
+        other, unavailable = self.broker.partitions[1], "SELECT position -> 'unavailable' FROM sys.pipelines"
+        other.has_leader = False
+        self.db.run(f"{self.define_source()}; {PIPELINE}")
+        self.wait_result(LOADED, "1,2")
+        self.wait_result(unavailable, "[1]")
+        other.has_leader = True
+        self.wait_result(LOADED, "1,2,10")
+        self.log.has_leader = False
+        self.log.append(encode_ids(3))
+        other.append(encode_ids(11))
+        self.wait_result(unavailable, "[0]")
+        self.db.run("ALTER PIPELINE p PAUSE")
+        other.append(encode_ids(12))
+        self.db.run("ALTER PIPELINE p RESUME")
+        wait_for(lambda: self.db.run(LOADED).endswith("10,11,12"))
+        self.log.has_leader = True
+        self.wait_result(LOADED, "1,2,3,10,11,12")
+        self.wait_result(unavailable, "")
+
+    @unittest.skipUnless(SOAK, "a partition without a leader is reported after 10 seconds")
+    def test_a_long_election_fails_a_run_after_the_other_partitions(self):
+        self.start_broker()
+        self.add_partition(10)
+        self.log.has_leader = False
+        self.db.run(self.define_source())
+        self.db.run("CREATE TABLE t (id bigint); CREATE PIPELINE p MANUAL INTO t AS SELECT id FROM s")
+        self.assertRegex(self.run_pipeline(), "^failed: .*partition 0 has no leader")
+        self.assertEqual(self.db.run(LOADED), "10")
+        self.db.run("CREATE OR REPLACE PIPELINE p ON CHANGE INTO t AS SELECT id FROM s")
+        self.wait_result("SELECT count(*) > 0 FROM sys.pipelines WHERE reason LIKE '%has no leader%'", "t")
+        self.broker.partitions[1].append(encode_ids(11))
+        self.wait_result(LOADED, "10,11")
+        self.log.has_leader = True
+        self.wait_result(LOADED, "1,2,10,11")
+
+    def test_a_pass_ends_although_compaction_has_removed_the_last_offsets(self):
+        self.start_broker()
+        self.log.compacted_end = 5
+        self.db.run(self.define_source())
+        self.db.run("CREATE TABLE t (id bigint); CREATE PIPELINE p MANUAL INTO t AS SELECT id FROM s")
+        run = self.db.run("EXECUTE PIPELINE p")
+        self.assertEqual(self.db.run(SELECT), "1,2")
+        self.db.run(f"SELECT wait_run({run})")
+        self.assertEqual(self.db.run("SELECT position -> 'offsets' ->> '0' FROM sys.pipelines"), "2")
+        self.assertEqual(self.db.run(f"SELECT status FROM sys.job_runs WHERE run_id = {run}"), "succeeded")
+        self.log.append(encode_ids(3))
+        self.assertEqual((self.run_pipeline(), self.db.run(LOADED)), ("", "1,2,3"))
+
+    def test_a_gap_is_skipped_on_request_and_becomes_a_dead_letter(self):
+        self.start_broker()
+        self.add_partition(10)
+        self.db.run(f"{self.define_source()}; {PIPELINE}")
+        self.wait_result(LOADED, "1,2,10")
+        self.log.start = self.log.compacted_end = 4
+        self.log.append(encode_ids(5))
+        self.assertIn("no longer has offset 2", self.wait_paused())
+        self.db.run("ALTER SOURCE s SET (on_gap = 'skip'); ALTER PIPELINE p RESUME")
+        self.wait_result(LOADED, "1,2,5,10")
+        # Also while it runs, and with nothing after the gap.
+        self.log.start = self.log.compacted_end = 6
+        gaps = "SELECT position FROM bad WHERE reason LIKE 'retention removed%' ORDER BY 1"
+        self.wait_result(gaps, "partition 0, offsets 2 to 3\npartition 0, offsets 5 to 5")
+        self.log.append(encode_ids(7))
+        self.wait_result(LOADED, "1,2,5,7,10")
+        self.assertEqual(self.db.run("SELECT count(*) FROM bad"), "2")
+        # A log that ends before the position is no gap.
+        self.broker.partitions[1].batches.clear()
+        self.assertIn("partition 1 of topic", self.wait_paused())
 
     def test_an_expired_offset_pauses_until_a_restart(self):
         self.start_broker()

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::fmt::Write;
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -15,10 +16,19 @@ use sightline_types::hex::push_hex;
 
 use crate::position::{Epochs, Offsets};
 use crate::records::{Record, RecordBatch, Records};
-use crate::settings::OnNull;
+use crate::settings::{OnNull, Settings};
 
 /// The end of the year 9999. Producers set timestamps, and an absurd one must not cost the row.
 const TIME_MS_MAX: i64 = 253_402_300_799_999;
+
+pub(crate) enum Entry {
+    Batch(RecordBatch),
+    /// Retention has removed these unread offsets.
+    Gap {
+        partition: i32,
+        offsets: Range<i64>,
+    },
+}
 
 pub(crate) struct Backlog {
     pub(crate) rows: RowWriter,
@@ -28,7 +38,7 @@ pub(crate) struct Backlog {
     /// Records from these offsets on are ignored.
     limits: Option<Offsets>,
     memory: Arc<dyn Memory>,
-    batches: VecDeque<RecordBatch>,
+    entries: VecDeque<Entry>,
     queued_bytes: usize,
     current: Option<Records>,
     /// A record of `current` that waits for its schema.
@@ -37,27 +47,31 @@ pub(crate) struct Backlog {
 
 impl Backlog {
     pub(crate) fn new(rows: RowWriter, limits: Option<Offsets>, memory: Arc<dyn Memory>) -> Backlog {
-        let (offsets, batches) = (Offsets::new(), VecDeque::new());
+        let (offsets, entries) = (Offsets::new(), VecDeque::new());
         Backlog {
             rows,
             offsets,
             epochs: Epochs::new(),
             limits,
             memory,
-            batches,
+            entries,
             queued_bytes: 0,
             current: None,
             deferred: None,
         }
     }
 
-    pub(crate) fn extend(&mut self, batches: Vec<RecordBatch>) {
-        self.queued_bytes += batches.iter().map(RecordBatch::count_bytes).sum::<usize>();
-        self.batches.extend(batches);
+    pub(crate) fn extend(&mut self, entries: Vec<Entry>) {
+        for entry in entries {
+            if let Entry::Batch(batch) = &entry {
+                self.queued_bytes += batch.count_bytes();
+            }
+            self.entries.push_back(entry);
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.batches.is_empty() && self.current.is_none()
+        self.entries.is_empty() && self.current.is_none()
     }
 
     pub(crate) fn count_bytes(&self) -> usize {
@@ -68,7 +82,14 @@ impl Backlog {
     pub(crate) fn decode(&mut self) -> Result<Option<Bytes>> {
         while !self.rows.chunk.is_full() {
             if self.current.is_none() {
-                let Some(batch) = self.batches.pop_front() else { break };
+                let batch = match self.entries.pop_front() {
+                    Some(Entry::Batch(batch)) => batch,
+                    Some(Entry::Gap { partition, offsets }) => {
+                        self.skip_gap(partition, offsets);
+                        continue;
+                    }
+                    None => break,
+                };
                 self.queued_bytes -= batch.count_bytes();
                 let (partition, offset) = (batch.partition, batch.base_offset);
                 let is_wanted = offset < self.find_limit(partition);
@@ -83,6 +104,16 @@ impl Backlog {
         Ok(None)
     }
 
+    /// The reject is committed with the position after the gap, so no gap goes unrecorded.
+    fn skip_gap(&mut self, partition: i32, offsets: Range<i64>) {
+        let origin = format!("partition {partition}, offsets {} to {}", offsets.start, offsets.end - 1);
+        let error = Error::new(SqlState::BAD_COPY_FILE_FORMAT, "retention removed messages before they were read")
+            .hint("A pipeline with ON ERROR DEAD LETTER records the gap, and continues.");
+        self.rows.chunk.reject(&origin, &[], error);
+        self.offsets.insert(partition, offsets.end);
+        self.epochs.remove(&partition);
+    }
+
     fn find_limit(&self, partition: i32) -> i64 {
         self.limits.as_ref().map_or(i64::MAX, |limits| limits.get(&partition).copied().unwrap_or(0))
     }
@@ -92,13 +123,9 @@ impl Backlog {
         let Some(records) = &mut self.current else { return Ok(None) };
         let (partition, base_offset) = (records.batch.partition, records.batch.base_offset);
         let next = self.offsets.entry(partition).or_default();
-        if let Some(record) = self.deferred.take() {
-            self.rows.write(partition, &record);
-            *next = record.offset + 1;
-        }
         while !self.rows.chunk.is_full() {
-            let Some(record) = records.read_record().map_err(|error| locate_error(error, partition, base_offset))?
-            else {
+            let record = self.deferred.take().map_or_else(|| records.read_record(), |record| Ok(Some(record)));
+            let Some(record) = record.map_err(|error| locate_error(error, partition, base_offset))? else {
                 *next = records.batch.next_offset.min(limit).max(*next);
                 self.current = None;
                 break;
@@ -129,32 +156,33 @@ pub(crate) struct RowWriter {
     /// The timestamp of the last record that had one.
     pub(crate) time_us: Option<i64>,
     on_null: OnNull,
+    has_integer_keys: bool,
     style: Style,
     time_text: Vec<u8>,
     origin: String,
-    key_hex: String,
+    key_text: String,
 }
 
 impl RowWriter {
-    pub(crate) fn new(decoder: Decoder, width: usize, on_null: OnNull) -> RowWriter {
+    pub(crate) fn new(decoder: Decoder, width: usize, settings: &Settings) -> RowWriter {
         RowWriter {
             decoder,
             chunk: ChunkBuilder::new(width),
             time_us: None,
-            on_null,
+            on_null: settings.on_null,
+            has_integer_keys: settings.has_integer_keys,
             style: Style::default(),
             time_text: Vec::new(),
             origin: String::new(),
-            key_hex: String::new(),
+            key_text: String::new(),
         }
     }
 
     fn find_unprepared(&self, record: &Record) -> Option<Bytes> {
-        let message = match (&record.value, self.on_null) {
-            (None, OnNull::Delete { .. }) => &record.key,
-            (value, _) => value,
-        };
-        message.as_ref().filter(|message| self.decoder.needs_schema(message)).cloned()
+        let may_delete = record.value.is_none() || self.decoder.has_envelope();
+        let needs_key = may_delete && matches!(self.on_null, OnNull::Delete { .. }) && !self.has_integer_keys;
+        let mut messages = record.value.iter().chain(record.key.iter().filter(|_| needs_key));
+        messages.find(|message| self.decoder.needs_schema(message)).cloned()
     }
 
     fn write(&mut self, partition: i32, record: &Record) {
@@ -176,34 +204,60 @@ impl RowWriter {
             (&origin["partition ".len()..partition_end], &origin[partition_end + ", offset ".len()..]);
 
         let key = record.key.as_deref();
-        let key_text = key.map(|key| format_key(key, &mut self.key_hex));
+        let number = key.filter(|_| self.has_integer_keys).and_then(read_integer);
+        let key_text = key.map(|key| format_key(key, number, &mut self.key_text));
         let hidden = [Some(partition), Some(offset), key_text, time];
-        match (&record.value, self.on_null, key) {
-            (Some(value), _, _) => self.decoder.decode(value, origin, &hidden, &mut self.chunk),
-            (None, OnNull::Skip, _) => {}
-            (None, OnNull::Delete { key_column }, Some(key)) => {
-                self.decoder.decode_tombstone(key, key_column, origin, &hidden, &mut self.chunk);
-            }
-            (None, OnNull::Delete { .. }, None) => {
-                let error = Error::new(SqlState::NOT_NULL_VIOLATION, "the message has neither a key nor a value");
-                self.chunk.reject(origin, &[], error);
-            }
-            (None, OnNull::Reject, key) => {
-                let error = Error::new(SqlState::NOT_NULL_VIOLATION, "the message has no value")
-                    .hint("Set the option on_null to 'skip' or 'delete'.");
-                self.chunk.reject(origin, key.unwrap_or_default(), error);
-            }
+        if let Some(value) = &record.value
+            && self.decoder.decode_change(value, origin, &hidden, &mut self.chunk)
+        {
+            return;
         }
+        let error = match (self.on_null, key) {
+            (OnNull::Skip, _) => return,
+            (OnNull::Delete { .. }, Some(_)) if self.has_integer_keys && number.is_none() => {
+                Error::new(SqlState::INVALID_BINARY_REPRESENTATION, "the key is not an integer of 2, 4 or 8 bytes")
+                    .hint("Check the option key_format.")
+            }
+            (OnNull::Delete { key_column }, Some(key)) => {
+                let key = key_text.filter(|_| number.is_some()).map_or(key, str::as_bytes);
+                return self.decoder.decode_tombstone(key, key_column, origin, &hidden, &mut self.chunk);
+            }
+            (OnNull::Delete { .. }, None) if record.value.is_some() => {
+                Error::new(SqlState::NOT_NULL_VIOLATION, "the message deletes a row, but has no key")
+                    .hint("Give the table at the source a primary key.")
+            }
+            (OnNull::Delete { .. }, None) => {
+                Error::new(SqlState::NOT_NULL_VIOLATION, "the message has neither a key nor a value")
+            }
+            (OnNull::Reject, _) => {
+                let problem = if record.value.is_some() { "deletes a row" } else { "has no value" };
+                Error::new(SqlState::NOT_NULL_VIOLATION, format!("the message {problem}"))
+                    .hint("Set the option on_null to 'skip' or 'delete'.")
+            }
+        };
+        self.chunk.reject(origin, record.value.as_deref().or(key).unwrap_or_default(), error);
     }
 }
 
-/// Returns a key as text, or in the hexadecimal format of `bytea` if it is not text.
-fn format_key<'a>(key: &'a [u8], hex: &'a mut String) -> &'a str {
-    if let Some(text) = str::from_utf8(key).ok().filter(|text| !text.contains('\0')) {
-        return text;
+/// As Kafka's serializers write a short, an integer and a long.
+fn read_integer(key: &[u8]) -> Option<i64> {
+    match key.len() {
+        2 => key.try_into().ok().map(i16::from_be_bytes).map(i64::from),
+        4 => key.try_into().ok().map(i32::from_be_bytes).map(i64::from),
+        _ => key.try_into().ok().map(i64::from_be_bytes),
     }
-    hex.clear();
-    hex.push_str("\\x");
-    push_hex(hex, key);
-    hex
+}
+
+/// Returns a key as its number, as text, or else in the hexadecimal format of `bytea`.
+fn format_key<'a>(key: &'a [u8], number: Option<i64>, buffer: &'a mut String) -> &'a str {
+    buffer.clear();
+    if let Some(number) = number {
+        write!(buffer, "{number}").expect("a string accepts text");
+    } else if let Some(text) = str::from_utf8(key).ok().filter(|text| !text.contains('\0')) {
+        return text;
+    } else {
+        buffer.push_str("\\x");
+        push_hex(buffer, key);
+    }
+    buffer
 }

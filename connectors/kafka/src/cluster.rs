@@ -84,6 +84,8 @@ impl Cluster {
                 contacts.push(address.clone());
             }
         }
+        // Another broker may know more than this one.
+        contacts.rotate_left(usize::from(metadata.code != 0));
         *self.contacts.lock() = contacts;
         if metadata.code == ResponseError::UnknownTopicOrPartition.code() {
             return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("topic \"{topic}\" does not exist")));
@@ -95,24 +97,45 @@ impl Cluster {
         Ok(metadata)
     }
 
-    /// Returns an offset for each of the partitions: see [`messages::build_offsets_request`].
-    pub(crate) async fn list_offsets(&self, metadata: &Metadata, partitions: &[i32], time_ms: i64) -> Result<Offsets> {
-        let mut by_leader = BTreeMap::<&Address, Vec<i32>>::new();
+    /// Returns an offset or an error for each of the partitions: see [`messages::build_offsets_request`].
+    pub(crate) async fn list_offsets(
+        &self,
+        metadata: &Metadata,
+        partitions: &[i32],
+        time_ms: i64,
+    ) -> BTreeMap<i32, Result<i64>> {
+        let (mut by_leader, mut offsets) = (BTreeMap::<&Address, Vec<i32>>::new(), BTreeMap::new());
         for &partition in partitions {
-            by_leader.entry(metadata.find_leader(partition)?).or_default().push(partition);
-        }
-        let mut offsets = Offsets::new();
-        for (leader, partitions) in by_leader {
-            let request = messages::build_offsets_request(&self.settings.topic, &partitions, time_ms);
-            let listed = self.send(leader, &request).await?;
-            for partition in partitions {
-                let offset = listed.get(&partition).filter(|offset| **offset >= 0 || time_ms >= 0);
-                let offset =
-                    offset.ok_or_else(|| report_bad_response(format!("partition {partition} has no offset")))?;
-                offsets.insert(partition, *offset);
+            match metadata.find_leader(partition) {
+                Ok(leader) => by_leader.entry(leader).or_default().push(partition),
+                Err(error) => drop(offsets.insert(partition, Err(error))),
             }
         }
-        Ok(offsets)
+        for (leader, partitions) in by_leader {
+            let request = messages::build_offsets_request(&self.settings.topic, &partitions, time_ms);
+            let mut listed = self.send(leader, &request).await;
+            for partition in partitions {
+                let offset = match listed.as_mut().map(|listed| listed.remove(&partition)) {
+                    Ok(Some(Ok(offset))) if offset >= 0 || time_ms >= 0 => Ok(offset),
+                    Ok(Some(Err(error))) => Err(error),
+                    Ok(_) => Err(report_bad_response(format!("partition {partition} has no offset"))),
+                    Err(error) => Err(error.again()),
+                };
+                offsets.insert(partition, offset);
+            }
+        }
+        offsets
+    }
+
+    /// Fails unless each of the partitions has an offset.
+    pub(crate) async fn list_all_offsets(
+        &self,
+        metadata: &Metadata,
+        partitions: &[i32],
+        time_ms: i64,
+    ) -> Result<Offsets> {
+        let offsets = self.list_offsets(metadata, partitions, time_ms).await;
+        offsets.into_iter().map(|(partition, offset)| offset.map(|offset| (partition, offset))).collect()
     }
 
     pub(crate) async fn commit_offsets(&self, group: &str, offsets: &Offsets) -> Result<()> {

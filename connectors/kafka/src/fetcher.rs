@@ -1,6 +1,9 @@
 //! Fetches all partitions of a topic, with one request in flight per leader, and follows changes of leaders and partitions.
+//!
+//! A partition is *located* when its leader has told its range of offsets, and is fetched from then on. One that fails is tried
+//! again after each refresh of the metadata, while the others go on. The reader decides when to report it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,12 +14,11 @@ use sightline_types::error::{Error, Result, SqlState};
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
+use crate::backlog::Entry;
 use crate::cluster::Cluster;
 use crate::messages::{self, EARLIEST, FetchedPartition, LATEST, Metadata, TRANSIENT, check_code};
-use crate::position::{
-    Epochs, Offsets, Position, check_topic_id, report_lost_position, report_missing_offset, report_truncation,
-};
-use crate::records::{RecordBatch, split_batches};
+use crate::partition::Partition;
+use crate::position::{Offsets, Position, check_topic_id, report_gap, report_lost_position, report_missing_offset};
 use crate::settings::Address;
 
 /// How soon new partitions are found.
@@ -24,6 +26,8 @@ const METADATA_INTERVAL: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How long a partition may fail before the error is reported. An election takes less.
 const FAILURE_TOLERANCE: Duration = Duration::from_secs(10);
+/// How long a query waits for a topic that the brokers do not know. Its name is probably wrong.
+const PREVIEW_TOPIC_WAIT: Duration = Duration::from_secs(1);
 /// Shared by the requests to all leaders, each of which gets at least [`FETCH_BYTES_MIN`].
 const FETCH_BYTES: usize = 8 << 20;
 const FETCH_BYTES_MIN: usize = 1 << 20;
@@ -31,7 +35,13 @@ const FETCH_BYTES_MIN: usize = 1 << 20;
 pub(crate) struct Fetcher {
     cluster: Arc<Cluster>,
     pub(crate) topic_id: Option<String>,
+    /// Those whose start is known.
     pub(crate) partitions: BTreeMap<i32, Partition>,
+    pub(crate) unlocated: BTreeSet<i32>,
+    /// Of the partitions that have not been fetched since they failed.
+    failures: BTreeMap<i32, Failure>,
+    /// What has arrived, in order.
+    arrived: Vec<Entry>,
     /// Dropping the set cancels them.
     fetches: JoinSet<Fetch>,
     refresh_at: Instant,
@@ -40,23 +50,11 @@ pub(crate) struct Fetcher {
     round: usize,
 }
 
-pub(crate) struct Partition {
-    /// Where this reader began.
-    pub(crate) start: i64,
-    /// The epoch of the message before `start`, if it is known.
-    pub(crate) start_epoch: Option<i32>,
-    /// The last known end of the committed messages.
-    pub(crate) end: i64,
-    fetch_offset: i64,
-    /// The epoch of the message before `fetch_offset`; none if it is unknown, or has just been checked.
-    epoch: Option<i32>,
-    /// Whether the next fetch includes that message, to see whether a new leader still has it.
-    looks_back: bool,
-    /// None after a failure, until the metadata is refreshed.
-    leader: Option<Address>,
-    /// The broker that has a request for it.
-    fetching_from: Option<Address>,
-    failing_since: Option<Instant>,
+struct Failure {
+    since: Instant,
+    /// Whether the last attempt came after the tolerance.
+    is_lasting: bool,
+    error: Error,
 }
 
 struct Fetch {
@@ -67,9 +65,31 @@ struct Fetch {
 
 impl Fetcher {
     pub(crate) async fn open(cluster: Arc<Cluster>, start: &Start, stops_at_end: bool) -> Result<Fetcher> {
-        let (topic_id, partitions) = retry_transient(FAILURE_TOLERANCE, || locate_start(&cluster, start)).await?;
-        let refresh_at = Instant::now() + METADATA_INTERVAL;
-        Ok(Fetcher { cluster, topic_id, partitions, fetches: JoinSet::new(), refresh_at, stops_at_end, round: 0 })
+        let (started, topic_wait) = (Instant::now(), if stops_at_end { PREVIEW_TOPIC_WAIT } else { FAILURE_TOLERANCE });
+        let (cluster, was_read) = (&cluster, matches!(start, Start::After(_)));
+        let attempt = move || async move {
+            let mut fetcher = Fetcher::new(cluster.clone(), stops_at_end);
+            let located = fetcher.locate_start(start).await;
+            let may_appear = was_read || started.elapsed() < topic_wait;
+            located.map(|()| fetcher).map_err(|error| if may_appear { excuse_unknown_topic(error) } else { error })
+        };
+        // A little longer, so that the last attempt reports a missing topic as such.
+        retry_transient(FAILURE_TOLERANCE + RETRY_DELAY, attempt).await
+    }
+
+    fn new(cluster: Arc<Cluster>, stops_at_end: bool) -> Fetcher {
+        Fetcher {
+            cluster,
+            topic_id: None,
+            partitions: BTreeMap::new(),
+            unlocated: BTreeSet::new(),
+            failures: BTreeMap::new(),
+            arrived: Vec::new(),
+            fetches: JoinSet::new(),
+            refresh_at: Instant::now() + METADATA_INTERVAL,
+            stops_at_end,
+            round: 0,
+        }
     }
 
     /// Sends a request to each leader that has none.
@@ -79,8 +99,9 @@ impl Fetcher {
         }
         let mut by_leader = BTreeMap::<Address, Vec<(i32, i64)>>::new();
         for (&index, partition) in &self.partitions {
-            let is_done = self.stops_at_end && partition.fetch_offset >= partition.end;
-            if let Some(leader) = partition.leader.as_ref().filter(|_| !is_done && partition.fetching_from.is_none()) {
+            let is_done = self.stops_at_end && partition.fetch_offset >= partition.find_end();
+            let is_due = !is_done && partition.fetching_from.is_none() && !self.unlocated.contains(&index);
+            if let Some(leader) = partition.leader.as_ref().filter(|_| is_due) {
                 by_leader
                     .entry(leader.clone())
                     .or_default()
@@ -104,128 +125,207 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Returns the batches of the responses that have arrived.
-    pub(crate) fn collect(&mut self) -> Result<Vec<RecordBatch>> {
-        let mut batches = Vec::new();
+    /// Returns what has arrived.
+    pub(crate) fn collect(&mut self) -> Result<Vec<Entry>> {
         while let Some(fetch) = self.fetches.try_join_next() {
-            batches.append(&mut self.accept(fetch)?);
+            self.accept(fetch)?;
         }
-        Ok(batches)
+        Ok(std::mem::take(&mut self.arrived))
     }
 
-    /// Waits for one response, but no longer than until the metadata is due.
-    pub(crate) async fn receive(&mut self, deadline: Instant) -> Result<Vec<RecordBatch>> {
+    /// Waits until something may have arrived, but no longer than until the metadata is due.
+    pub(crate) async fn wait(&mut self, deadline: Instant) -> Result<()> {
         let deadline = deadline.min(self.refresh_at);
-        match timeout_at(deadline, self.fetches.join_next()).await {
-            Ok(Some(fetch)) => return self.accept(fetch),
-            Ok(None) => sleep_until(deadline).await,
-            Err(_) => {}
+        if self.arrived.is_empty() {
+            match timeout_at(deadline, self.fetches.join_next()).await {
+                Ok(Some(fetch)) => self.accept(fetch)?,
+                Ok(None) => sleep_until(deadline).await,
+                Err(_) => {}
+            }
         }
-        Ok(Vec::new())
+        Ok(())
     }
 
-    fn accept(&mut self, fetch: std::result::Result<Fetch, JoinError>) -> Result<Vec<RecordBatch>> {
+    /// The partitions that cannot be read at present.
+    pub(crate) fn list_failing(&self) -> BTreeSet<i32> {
+        self.failures.keys().copied().collect()
+    }
+
+    /// Returns the error of a partition that has failed for longer than an election takes.
+    pub(crate) fn check_failures(&self) -> Result<()> {
+        let lasting = self.failures.values().find(|failure| failure.is_lasting);
+        lasting.map_or(Ok(()), |failure| Err(failure.error.again()))
+    }
+
+    fn accept(&mut self, fetch: std::result::Result<Fetch, JoinError>) -> Result<()> {
         let Fetch { offsets, response } = fetch.map_err(|cause| Error::internal(cause.to_string()))?;
-        let mut unanswered: Offsets = offsets.into_iter().collect();
+        let mut unanswered: Offsets = offsets.iter().copied().collect();
         for index in unanswered.keys() {
             self.partitions.entry(*index).and_modify(|partition| partition.fetching_from = None);
         }
-        let mut batches = Vec::new();
-        match response {
-            Ok(response) => {
-                for fetched in response.into_iter().filter(|fetched| unanswered.remove(&fetched.partition).is_some()) {
-                    batches.append(&mut self.accept_partition(fetched)?);
-                }
-            }
-            Err(error) => unanswered.keys().try_for_each(|index| self.record_failure(*index, &error))?,
+        let response = match response {
+            Ok(response) => response,
+            Err(error) => return unanswered.keys().try_for_each(|index| self.record_failure(*index, &error)),
+        };
+        let filled: BTreeSet<i32> =
+            response.iter().filter(|fetched| !fetched.records.is_empty()).map(|fetched| fetched.partition).collect();
+        let first_filled = offsets.iter().position(|(index, _)| filled.contains(index));
+        let cramped: BTreeSet<i32> =
+            offsets[first_filled.map_or(offsets.len(), |at| at + 1)..].iter().map(|(index, _)| *index).collect();
+        for fetched in response.into_iter().filter(|fetched| unanswered.remove(&fetched.partition).is_some()) {
+            let had_room = !cramped.contains(&fetched.partition);
+            self.accept_partition(fetched, had_room)?;
         }
-        Ok(batches)
+        Ok(())
     }
 
-    fn accept_partition(&mut self, fetched: FetchedPartition) -> Result<Vec<RecordBatch>> {
+    fn accept_partition(&mut self, fetched: FetchedPartition, had_room: bool) -> Result<()> {
         let (index, topic) = (fetched.partition, &self.cluster.settings.topic);
-        let Some(partition) = self.partitions.get_mut(&index) else { return Ok(Vec::new()) };
+        let Some(partition) = self.partitions.get_mut(&index) else { return Ok(()) };
         if fetched.code == ResponseError::OffsetOutOfRange.code() {
             if partition.looks_back {
                 // Retention has removed the message.
-                (partition.looks_back, partition.epoch) = (false, None);
-                return Ok(Vec::new());
+                partition.move_to(partition.fetch_offset);
+                return Ok(());
             }
-            return Err(report_missing_offset(topic, index, partition.fetch_offset));
+            if self.stops_at_end {
+                return Err(report_missing_offset(topic, index, partition.fetch_offset));
+            }
+            // Its range tells a gap from a log that was cut back.
+            let message = format!("partition {index} of topic \"{topic}\" refuses offset {}", partition.fetch_offset);
+            self.unlocated.insert(index);
+            return self.record_failure(index, &Error::new(TRANSIENT, message));
         }
         if fetched.code != 0
             && let Err(error) = check_code(fetched.code, &format!("partition {index} of topic \"{topic}\""))
         {
-            return self.record_failure(index, &error).map(|()| Vec::new());
+            return self.record_failure(index, &error);
         }
-        partition.failing_since = None;
+        self.failures.remove(&index);
         if !self.stops_at_end {
             partition.end = partition.end.max(fetched.stable_end);
         }
-        let mut batches = split_batches(fetched)?;
-        let Some(first) = batches.first() else { return Ok(batches) };
-        // A log is only cut back by a new leader, whose messages then begin before the position.
-        let is_newer = |batch: &RecordBatch| partition.epoch.is_some_and(|known| batch.epoch > Some(known));
-        if batches.iter().any(|batch| is_newer(batch) && batch.base_offset < partition.fetch_offset) {
-            return Err(report_truncation(topic, index, partition.fetch_offset));
-        }
-        if is_newer(first) && !partition.looks_back {
-            partition.looks_back = true;
-            return Ok(Vec::new());
-        }
-        batches.retain(|batch| batch.next_offset > partition.fetch_offset);
-        (partition.looks_back, partition.epoch) = (false, batches.last().and_then(|batch| batch.epoch));
-        partition.fetch_offset = batches.last().map_or(partition.fetch_offset, |batch| batch.next_offset);
-        Ok(batches)
+        self.arrived.extend(partition.accept(fetched, had_room, topic)?.into_iter().map(Entry::Batch));
+        Ok(())
     }
 
     /// Suspends a partition until the next refresh, or returns the error if waiting does not help.
     fn record_failure(&mut self, index: i32, error: &Error) -> Result<()> {
-        let Some(partition) = self.partitions.get_mut(&index) else { return Ok(()) };
-        let since = *partition.failing_since.get_or_insert_with(Instant::now);
-        if is_permanent(error) || since.elapsed() > FAILURE_TOLERANCE {
+        if choose_reaction(error) == Reaction::Pause {
             return Err(error.again());
         }
-        partition.leader = None;
+        let since = self.failures.get(&index).map_or_else(Instant::now, |failure| failure.since);
+        let is_lasting = since.elapsed() > FAILURE_TOLERANCE;
+        self.failures.insert(index, Failure { since, is_lasting, error: error.again() });
+        self.partitions.entry(index).and_modify(Partition::note_failure);
         self.refresh_at = self.refresh_at.min(Instant::now() + RETRY_DELAY.max(since.elapsed() / 4));
         Ok(())
     }
 
     async fn refresh(&mut self) -> Result<()> {
-        let outcome = self.update_partitions().await;
+        let fetched = self.cluster.fetch_metadata().await.map_err(excuse_unknown_topic);
         self.refresh_at = Instant::now() + METADATA_INTERVAL;
-        let error = match outcome {
-            Err(error) if is_permanent(&error) => return Err(error),
-            Err(error) => error,
-            Ok(()) => {
-                Error::new(TRANSIENT, format!("a partition of topic \"{}\" has no leader", self.cluster.settings.topic))
-            }
-        };
-        let leaderless = self.partitions.iter().filter(|(_, partition)| partition.leader.is_none());
-        let leaderless: Vec<i32> = leaderless.map(|(index, _)| *index).collect();
-        leaderless.into_iter().try_for_each(|index| self.record_failure(index, &error))
+        match fetched {
+            Ok(metadata) => self.update_partitions(&metadata).await,
+            Err(error) if choose_reaction(&error) == Reaction::Pause => Err(error),
+            Err(error) => self.list_failing().into_iter().try_for_each(|index| self.record_failure(index, &error)),
+        }
     }
 
-    async fn update_partitions(&mut self) -> Result<()> {
-        let metadata = self.cluster.fetch_metadata().await?;
+    async fn update_partitions(&mut self, metadata: &Metadata) -> Result<()> {
         check_topic_id(&self.cluster.settings.topic, self.topic_id.as_deref(), metadata.topic_id.as_deref())?;
-        for (index, partition) in &mut self.partitions {
-            partition.leader = metadata.find_leader(*index).ok().cloned();
-        }
-        let added: Vec<i32> =
-            metadata.leaders.keys().copied().filter(|index| !self.partitions.contains_key(index)).collect();
         if !self.stops_at_end {
-            let starts = self.cluster.list_offsets(&metadata, &added, EARLIEST).await?;
-            let ends = self.cluster.list_offsets(&metadata, &added, LATEST).await?;
-            self.partitions.append(&mut build_partitions(&metadata, &starts, &ends, &Epochs::new()));
+            self.unlocated
+                .extend(metadata.leaders.keys().copied().filter(|index| !self.partitions.contains_key(index)));
         }
+        for index in Vec::from_iter(self.partitions.keys().copied()) {
+            match metadata.find_leader(index) {
+                Ok(leader) => self.set_leader(index, leader),
+                Err(error) => self.record_failure(index, &error)?,
+            }
+        }
+        self.locate(metadata).await
+    }
+
+    fn set_leader(&mut self, index: i32, leader: &Address) {
+        self.partitions.entry(index).and_modify(|partition| partition.leader = Some(leader.clone()));
+    }
+
+    /// Finds the offsets at which reading begins.
+    async fn locate_start(&mut self, start: &Start) -> Result<()> {
+        let cluster = self.cluster.clone();
+        let (metadata, settings) = (cluster.fetch_metadata().await?, &cluster.settings);
+        let all = Vec::from_iter(metadata.leaders.keys().copied());
+        match start {
+            Start::Initial if !settings.starts_at_latest => {}
+            Start::After(position) => {
+                let position = Position::parse(position)?;
+                check_position(&settings.topic, &position, &metadata)?;
+                for (index, offset) in position.offsets {
+                    self.partitions.insert(index, Partition::new(offset, position.epochs.get(&index).copied()));
+                }
+            }
+            // A position cannot say this of a partition that it lacks, so all must respond.
+            Start::Initial | Start::At(_) => {
+                let mut starts = cluster.list_all_offsets(&metadata, &all, LATEST).await?;
+                if let Start::At(time_us) = start {
+                    let time_ms = (*time_us).max(0).saturating_add(999) / 1000;
+                    let found = cluster.list_all_offsets(&metadata, &all, time_ms).await?;
+                    starts.extend(found.into_iter().filter(|(_, offset)| *offset >= 0));
+                }
+                self.partitions.extend(starts.into_iter().map(|(index, start)| (index, Partition::new(start, None))));
+            }
+        }
+        self.topic_id.clone_from(&metadata.topic_id);
+        self.unlocated.extend(&all);
+        self.locate(&metadata).await?;
+        let is_usable = self.unlocated.len() < all.len() && !self.stops_at_end;
+        self.failures.values().next().filter(|_| !is_usable).map_or(Ok(()), |failure| Err(failure.error.again()))
+    }
+
+    /// Asks for the ranges of the unlocated partitions. One without a start begins with its first message.
+    async fn locate(&mut self, metadata: &Metadata) -> Result<()> {
+        let wanted = Vec::from_iter(self.unlocated.iter().copied());
+        let mut ends = self.cluster.list_offsets(metadata, &wanted, LATEST).await;
+        let reached = Vec::from_iter(ends.iter().filter(|(_, end)| end.is_ok()).map(|(index, _)| *index));
+        let mut firsts = self.cluster.list_offsets(metadata, &reached, EARLIEST).await;
+        while let Some((index, end)) = ends.pop_first() {
+            let first = firsts.remove(&index).unwrap_or(Ok(0));
+            match end.and_then(|end| first.map(|first| (first, end))) {
+                Ok((first, end)) => {
+                    self.set_range(index, first, end)?;
+                    self.set_leader(index, metadata.find_leader(index)?);
+                }
+                Err(error) => self.record_failure(index, &error)?,
+            }
+        }
+        Ok(())
+    }
+
+    fn set_range(&mut self, index: i32, first: i64, end: i64) -> Result<()> {
+        let settings = &self.cluster.settings;
+        let partition = self.partitions.entry(index).or_insert_with(|| Partition::new(first, None));
+        let offset = partition.fetch_offset;
+        // Retention may have passed the end between the two requests.
+        partition.end = end.max(first);
+        if offset > partition.end {
+            return Err(report_missing_offset(&settings.topic, index, offset));
+        }
+        if offset < first {
+            if !settings.skips_gaps || self.stops_at_end {
+                return Err(report_gap(&settings.topic, index, offset));
+            }
+            partition.move_to(first);
+            self.arrived.push(Entry::Gap { partition: index, offsets: offset..first });
+        }
+        self.unlocated.remove(&index);
         Ok(())
     }
 }
 
-/// A broker that has just started may not know the topic yet, so that error is tolerated for a while too.
-fn is_permanent(error: &Error) -> bool {
-    choose_reaction(error) == Reaction::Pause && error.code() != SqlState::UNDEFINED_OBJECT
+/// A broker that has just started may not know the topic yet.
+fn excuse_unknown_topic(error: Error) -> Error {
+    if error.code() == SqlState::UNDEFINED_OBJECT { Error::new(TRANSIENT, error.message()) } else { error }
 }
 
 /// Fibonacci hashing. A plain counter would give a leader the same shift whenever leaders and partitions are equal in number.
@@ -259,77 +359,13 @@ where
     }
 }
 
-/// Returns the topic's id, and its partitions with the offsets at which reading begins.
-async fn locate_start(cluster: &Cluster, start: &Start) -> Result<(Option<String>, BTreeMap<i32, Partition>)> {
-    let metadata = cluster.fetch_metadata().await?;
-    let all: Vec<i32> = metadata.leaders.keys().copied().collect();
-    let ends = cluster.list_offsets(&metadata, &all, LATEST).await?;
-    let mut epochs = Epochs::new();
-    let starts = match start {
-        Start::Initial if cluster.settings.starts_at_latest => ends.clone(),
-        Start::Initial => cluster.list_offsets(&metadata, &all, EARLIEST).await?,
-        Start::At(time_us) => {
-            let time_ms = (*time_us).max(0).saturating_add(999) / 1000;
-            let found = cluster.list_offsets(&metadata, &all, time_ms).await?;
-            found.into_iter().map(|(index, offset)| (index, if offset < 0 { ends[&index] } else { offset })).collect()
-        }
-        Start::After(position) => {
-            let position = Position::parse(position)?;
-            let mut starts = cluster.list_offsets(&metadata, &all, EARLIEST).await?;
-            check_position(&cluster.settings.topic, &position, &metadata, &starts, &ends)?;
-            starts.extend(position.offsets);
-            epochs = position.epochs;
-            starts
-        }
-    };
-    let partitions = build_partitions(&metadata, &starts, &ends, &epochs);
-    Ok((metadata.topic_id, partitions))
-}
-
-fn check_position(
-    topic: &str,
-    position: &Position,
-    metadata: &Metadata,
-    firsts: &Offsets,
-    ends: &Offsets,
-) -> Result<()> {
+fn check_position(topic: &str, position: &Position, metadata: &Metadata) -> Result<()> {
     if position.topic != topic {
         return Err(report_lost_position(format!("the stored position is that of topic \"{}\"", position.topic)));
     }
     check_topic_id(topic, position.topic_id.as_deref(), metadata.topic_id.as_deref())?;
-    for (&index, &offset) in &position.offsets {
-        let range = firsts.get(&index).zip(ends.get(&index));
-        if !range.is_some_and(|(first, end)| (*first..=*end).contains(&offset)) {
-            return Err(report_missing_offset(topic, index, offset));
-        }
+    match position.offsets.iter().find(|(index, _)| !metadata.leaders.contains_key(*index)) {
+        Some((index, offset)) => Err(report_missing_offset(topic, *index, *offset)),
+        None => Ok(()),
     }
-    Ok(())
-}
-
-fn build_partitions(
-    metadata: &Metadata,
-    starts: &Offsets,
-    ends: &Offsets,
-    epochs: &Epochs,
-) -> BTreeMap<i32, Partition> {
-    let build = |(&index, &start): (&i32, &i64)| {
-        let leader = metadata.find_leader(index).ok().cloned();
-        let end = ends.get(&index).copied().unwrap_or(start);
-        let epoch = epochs.get(&index).copied();
-        (
-            index,
-            Partition {
-                start,
-                start_epoch: epoch,
-                end,
-                fetch_offset: start,
-                epoch,
-                looks_back: false,
-                leader,
-                fetching_from: None,
-                failing_since: None,
-            },
-        )
-    };
-    starts.iter().map(build).collect()
 }

@@ -12,6 +12,7 @@ mod fetcher;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod messages;
+mod partition;
 mod piece;
 mod position;
 mod reader;
@@ -64,7 +65,7 @@ impl SourceType for Kafka {
 
     fn check(&self, spec: &SourceSpec) -> Result<()> {
         Settings::parse(spec)?;
-        Decoder::new(spec).map(drop)
+        Decoder::for_topic(spec).map(drop)
     }
 
     async fn open(&self, context: &Context, spec: &SourceSpec, request: ReadRequest) -> Result<Box<dyn Reader>> {

@@ -200,15 +200,14 @@ pub(crate) fn build_offsets_request(topic: &str, partitions: &[i32], time_ms: i6
 impl Request for ListOffsetsRequest {
     const KEY: ApiKey = ApiKey::ListOffsets;
     const VERSIONS: RangeInclusive<i16> = 2..=3;
-    type Response = Offsets;
+    type Response = BTreeMap<i32, Result<i64>>;
 
-    fn parse_response(input: &mut Input, _version: i16) -> Result<Offsets> {
+    fn parse_response(input: &mut Input, _version: i16) -> Result<Self::Response> {
         let _throttle_ms = input.read_i32()?;
         let offsets = read_partitions(input, |input| {
-            let partition = input.read_i32()?;
-            check_code(input.read_i16()?, &format!("partition {partition}"))?;
-            let _time_ms = input.read_i64()?;
-            Ok((partition, input.read_i64()?))
+            let (partition, code) = (input.read_i32()?, input.read_i16()?);
+            let (_time_ms, offset) = (input.read_i64()?, input.read_i64()?);
+            Ok((partition, check_code(code, &format!("partition {partition}")).map(|()| offset)))
         })?;
         Ok(offsets.into_iter().collect())
     }

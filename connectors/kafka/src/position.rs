@@ -1,6 +1,6 @@
 //! The position that a pipeline stores for a topic. It is durable, so fields may only be added, as optional ones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sightline_connectors::failure::POSITION_LOST;
@@ -21,6 +21,9 @@ pub(crate) struct Position {
     pub(crate) offsets: Offsets,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) epochs: Epochs,
+    /// The partitions that could not be read. Only for people.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) unavailable: BTreeSet<i32>,
 }
 
 impl Position {
@@ -43,6 +46,11 @@ pub(crate) fn check_topic_id(topic: &str, expected: Option<&str>, found: Option<
 
 pub(crate) fn report_missing_offset(topic: &str, partition: i32, offset: i64) -> Error {
     report_lost_position(format!("partition {partition} of topic \"{topic}\" no longer has offset {offset}"))
+}
+
+pub(crate) fn report_gap(topic: &str, partition: i32, offset: i64) -> Error {
+    report_missing_offset(topic, partition, offset)
+        .hint("To go on after the removed messages, set the source's option on_gap to 'skip', and resume the pipeline.")
 }
 
 pub(crate) fn report_truncation(topic: &str, partition: i32, offset: i64) -> Error {

@@ -16,6 +16,8 @@ use crate::HIDDEN_COLUMNS;
 use crate::backlog::{Backlog, RowWriter};
 use crate::cluster::Cluster;
 use crate::fetcher::{Fetcher, retry_transient};
+use crate::messages::TRANSIENT;
+use crate::partition::Partition;
 use crate::piece::{Piece, divide_offsets};
 use crate::position::{Offsets, Position, report_missing_offset};
 use crate::settings::Settings;
@@ -42,7 +44,10 @@ pub(crate) struct TopicReader {
     /// The ends of the partitions when the reader was opened or last reached the end.
     goals: Offsets,
     is_preview: bool,
+    is_piece: bool,
     has_returned: bool,
+    /// Whether the last batch reached the goals of all partitions that can be read.
+    is_caught_up: bool,
     /// When a message may wait for its schema again.
     may_wait_at: Instant,
 }
@@ -65,7 +70,7 @@ impl TopicReader {
             }
             partition.end = piece.ends[index];
         }
-        TopicReader::new(context, spec, cluster, fetcher, true)
+        Ok(TopicReader { is_piece: true, ..TopicReader::new(context, spec, cluster, fetcher, true)? })
     }
 
     fn new(
@@ -76,7 +81,7 @@ impl TopicReader {
         is_preview: bool,
     ) -> Result<TopicReader> {
         let (width, goals) = (spec.columns.len() + HIDDEN_COLUMNS.len(), list_ends(&fetcher));
-        let rows = RowWriter::new(Decoder::new(spec)?, width, cluster.settings.on_null);
+        let rows = RowWriter::new(Decoder::for_topic(spec)?, width, &cluster.settings);
         let backlog = Some(Box::new(Backlog::new(rows, is_preview.then(|| goals.clone()), context.memory.clone())));
         Ok(TopicReader {
             context: context.clone(),
@@ -85,13 +90,16 @@ impl TopicReader {
             backlog,
             goals,
             is_preview,
+            is_piece: false,
             has_returned: false,
+            is_caught_up: false,
             may_wait_at: Instant::now(),
         })
     }
 
     /// Returns when the backlog has a batch, or the wait is over.
     async fn fill(&mut self, backlog: &mut Backlog, wait: Duration) -> Result<()> {
+        self.check_partitions()?;
         self.add_partitions(backlog);
         let wait = if !self.has_reached_goals(backlog) {
             wait.max(CATCH_UP_WAIT)
@@ -111,8 +119,17 @@ impl TopicReader {
             if !backlog.is_empty() || Instant::now() >= deadline {
                 return Ok(());
             }
-            backlog.extend(self.fetcher.receive(deadline).await?);
+            self.fetcher.wait(deadline).await?;
         }
+    }
+
+    /// A failure ends the reader only once it has returned what the other partitions have.
+    fn check_partitions(&self) -> Result<()> {
+        // The next piece begins at the end of this one, so a broker that is only slow would cost messages.
+        if self.is_piece && self.fetcher.partitions.values().any(Partition::has_empty_tail) {
+            return Err(Error::new(TRANSIENT, "the broker returned nothing for the end of a piece"));
+        }
+        if self.is_caught_up { self.fetcher.check_failures() } else { Ok(()) }
     }
 
     async fn fetch_schema(&mut self, decoder: &mut Decoder, message: &[u8]) -> Result<()> {
@@ -131,7 +148,12 @@ impl TopicReader {
         }
     }
 
-    fn add_partitions(&self, backlog: &mut Backlog) {
+    fn add_partitions(&mut self, backlog: &mut Backlog) {
+        if self.goals.len() < self.fetcher.partitions.len() {
+            for (index, end) in list_ends(&self.fetcher) {
+                self.goals.entry(index).or_insert(end);
+            }
+        }
         if backlog.offsets.len() < self.fetcher.partitions.len() {
             for (index, partition) in &self.fetcher.partitions {
                 if let Entry::Vacant(offset) = backlog.offsets.entry(*index) {
@@ -143,7 +165,19 @@ impl TopicReader {
     }
 
     fn has_reached_goals(&self, backlog: &Backlog) -> bool {
-        self.goals.iter().all(|(index, goal)| backlog.offsets.get(index).is_some_and(|offset| offset >= goal))
+        self.list_behind(backlog).is_empty()
+    }
+
+    /// The partitions that have not reached their goals, or have none yet.
+    fn list_behind(&self, backlog: &Backlog) -> Vec<i32> {
+        let is_behind = |(index, partition): &(&i32, &Partition)| {
+            let is_cut_short = partition.has_empty_tail() && !self.is_piece;
+            let goal =
+                self.goals.get(*index).map(|goal| if is_cut_short { partition.fetch_offset.min(*goal) } else { *goal });
+            goal.zip(backlog.offsets.get(*index)).is_none_or(|(goal, offset)| *offset < goal)
+        };
+        let behind = self.fetcher.partitions.iter().filter(is_behind).map(|(index, _)| *index);
+        behind.chain(self.fetcher.unlocated.iter().copied()).collect()
     }
 
     fn count_unread(&self, backlog: &Backlog) -> u64 {
@@ -153,7 +187,8 @@ impl TopicReader {
 
     fn get_position(&self, backlog: &Backlog) -> Position {
         let (topic, topic_id) = (self.cluster.settings.topic.clone(), self.fetcher.topic_id.clone());
-        Position { topic, topic_id, offsets: backlog.offsets.clone(), epochs: backlog.epochs.clone() }
+        let (offsets, epochs) = (backlog.offsets.clone(), backlog.epochs.clone());
+        Position { topic, topic_id, offsets, epochs, unavailable: self.fetcher.list_failing() }
     }
 
     fn take_backlog(&mut self) -> Result<Box<Backlog>> {
@@ -161,7 +196,9 @@ impl TopicReader {
     }
 
     fn finish_batch(&mut self, backlog: &mut Backlog) -> Batch {
-        let is_at_end = self.has_reached_goals(backlog);
+        let (behind, failing) = (self.list_behind(backlog), self.fetcher.list_failing());
+        let is_at_end = behind.is_empty();
+        self.is_caught_up = behind.iter().all(|index| failing.contains(index));
         if is_at_end {
             self.goals = list_ends(&self.fetcher);
         }
@@ -208,7 +245,9 @@ impl Reader for TopicReader {
     }
 
     fn measure_backlog(&self) -> Option<stream::Backlog> {
-        Some(stream::Backlog::Messages(self.count_unread(self.backlog.as_ref()?)))
+        // The reader of a piece needs all partitions.
+        let backlog = self.backlog.as_ref().filter(|_| self.fetcher.list_failing().is_empty())?;
+        Some(stream::Backlog::Messages(self.count_unread(backlog)))
     }
 
     fn divide_backlog(&self, count: usize, size: u64) -> Vec<String> {
@@ -236,6 +275,8 @@ impl Reader for TopicReader {
     }
 }
 
+/// Of the located partitions.
 fn list_ends(fetcher: &Fetcher) -> Offsets {
-    fetcher.partitions.iter().map(|(index, partition)| (*index, partition.end)).collect()
+    let located = fetcher.partitions.iter().filter(|(index, _)| !fetcher.unlocated.contains(*index));
+    located.map(|(index, partition)| (*index, partition.find_end())).collect()
 }

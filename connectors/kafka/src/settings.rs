@@ -14,6 +14,9 @@ pub(crate) const OPTIONS: &[OptionSpec] = &[
     OptionSpec::plain("group_id"),
     OptionSpec::plain("on_null"),
     OptionSpec::plain("key_column"),
+    OptionSpec::plain("key_format"),
+    OptionSpec::plain("envelope"),
+    OptionSpec::plain("on_gap"),
     SSLMODE,
     SSLROOTCERT,
     OptionSpec::destination("sasl_mechanism"),
@@ -31,6 +34,9 @@ pub(crate) struct Settings {
     pub(crate) starts_at_latest: bool,
     pub(crate) group: Option<String>,
     pub(crate) on_null: OnNull,
+    pub(crate) has_integer_keys: bool,
+    /// Whether reading continues after messages that retention has removed.
+    pub(crate) skips_gaps: bool,
     pub(crate) tls: Tls,
     pub(crate) login: Option<Login>,
 }
@@ -74,7 +80,7 @@ impl Settings {
         // A password travels unencrypted only on request.
         let tls = Tls::parse_options(options, if login.is_some() { TlsMode::VerifyFull } else { TlsMode::Disable })?;
         if tls.mode == TlsMode::Prefer {
-            return Err(refuse_option(SSLMODE.name, "one of disable, require, verify-full"));
+            return Err(refuse_option(SSLMODE.name, "one of disable, require, verify-ca, verify-full"));
         }
         Ok(Settings {
             brokers,
@@ -82,6 +88,8 @@ impl Settings {
             starts_at_latest: options.choose("start", &["earliest", "latest"])? == Some("latest"),
             group: group.map(str::to_string),
             on_null: parse_on_null(spec)?,
+            has_integer_keys: options.choose("key_format", &["auto", "integer", "registry"])? == Some("integer"),
+            skips_gaps: options.choose("on_gap", &["pause", "skip"])? == Some("skip"),
             tls,
             login,
         })
