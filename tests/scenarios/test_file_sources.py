@@ -9,12 +9,13 @@ import json
 import os
 import shutil
 import time
+from unittest import mock
 
 import fastavro
 import pyarrow
 import pyarrow.parquet
 from bucket import NAME, Bucket
-from harness import ServerTest, wait_for
+from harness import SOAK, ServerTest, wait_for
 from test_files_read import sheet, workbook
 
 COLUMNS = "id int, name text"
@@ -275,6 +276,71 @@ class FileSources(ServerTest):
             rows = self.select(line, f"pattern (preset = '{preset}')", "time timestamp, pid int, message text")
             self.assertEqual(rows, "2024-10-10 13:55:36|7|up")
 
+    def check_preset(self, preset, groups, cases):
+        """Each line has its values, or None if it is refused."""
+        self.db.run("DROP SOURCE IF EXISTS s")
+        self.db.run(self.define(f"pattern (preset = '{preset}')", ", ".join(f"{name} text" for name in groups.split())))
+        for line, expected in cases.items():
+            with self.subTest(line):
+                self.write("data", line + "\n")
+                if expected is None:
+                    self.assertRegex(self.db.error("TABLE s"), "^22P04 the line does not match")
+                else:
+                    self.assertEqual(self.db.run("TABLE s"), expected)
+
+    def test_access_logs_are_read_right_or_refused(self):
+        request = '[05/Jan/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 5 "-"'
+        starts = {
+            "shop.example:443 192.0.2.1 - -": "shop.example:443|192.0.2.1|||",
+            "shop.example 2001:db8::1 - ann": "shop.example|2001:db8::1|||ann",
+            "shop.example 192.0.2.1 frank ann": "shop.example|192.0.2.1||frank|ann",
+            "198.51.100.1, 192.0.2.9, 192.0.2.8 - -": "|198.51.100.1|192.0.2.9, 192.0.2.8||",
+            "192.0.2.1 - Ann Lee": "|192.0.2.1|||Ann Lee",
+            "- - -": "||||",
+            "Jan 5 10:00:00 web nginx: 192.0.2.1 - -": None,
+        }
+        lines = {f'{start} {request} "curl"': row for start, row in starts.items()}
+        self.check_preset("combined", "virtual_host client proxies ident username", lines)
+        agents = {
+            r'"Tab 10\" Build"': 'Tab 10" Build',
+            r'"Tab 10\x22 \xE5\x8D\x8E\\x22"': 'Tab 10" 华\\x22',
+            r'"\x16\x03\x00\xFF"': r"\x16\x03\x00\xFF",
+            '"curl" "192.0.2.9" rt=0.1': "curl",
+            '"Tab 10" Build"': None,
+            f'"curl"\r::1 - - {request} "curl"': None,
+        }
+        self.check_preset("combined", "user_agent", {f"::1 - - {request} {end}": row for end, row in agents.items()})
+        self.check_preset("common", "bytes", {f"::1 - - {request}": "5", f"::1 - - {request[:-4]}kB": None})
+
+    def test_syslog_is_read_right_or_refused(self):
+        lines = {
+            '<13>Jan  5 10:00:00 h1 {"k":"v"}': 'Jan  5 10:00:00|h1|||{"k":"v"}',
+            "<13>Jan  5 10:00:00 app[7]: some text": "Jan  5 10:00:00||app|7|some text",
+            "Jan 5 10:00:00.123 kernel: a: b": "Jan 5 10:00:00.123||kernel||a: b",
+            "Jan 15 10:00:00 ::1 postfix/smtpd[7]:up": "Jan 15 10:00:00|::1|postfix/smtpd|7|up",
+            "Jan 15 10:00:00 h1 https://example.com": "Jan 15 10:00:00|h1|||https://example.com",
+            "Jan 15 10:00:00 h1 last message repeated: 2": "Jan 15 10:00:00|h1|||last message repeated: 2",
+        }
+        self.check_preset("syslog", "time host program pid message", lines)
+        ends = {'[a@1 k="x[0]"] hi': '[a@1 k="x[0]"]|hi', r'[a k="\"\]"][b]': r'[a k="\"\]"][b]|', "-hi": None}
+        lines = {f"<14>1 2026-01-05T10:00:00Z h app 1 - {end}": row for end, row in ends.items()}
+        self.check_preset("rfc5424", "data message", lines)
+
+    def test_avro_fields_are_found_by_their_aliases_and_unread_ones_cost_no_row(self):
+        fields = [
+            {"name": "id", "type": "int"},
+            {"name": "full_name", "aliases": ["name"], "type": "string"},
+            {"name": "until", "type": {"type": "long", "logicalType": "timestamp-millis"}},
+        ]
+        records = [{"id": 1, "full_name": "a", "until": 2**63 - 1}, {"id": 2, "full_name": "b", "until": 0}]
+        fastavro.writer(out := io.BytesIO(), {"type": "record", "name": "row", "fields": fields}, records)
+        self.write("a", out.getvalue())
+        self.write("b", avro_file({"id": "int", "full_name": "string", "name": "string"}, [records[0] | {"name": "c"}]))
+        self.db.run(self.define("avro"))
+        self.assertEqual(self.db.run("TABLE s"), "1|a\n2|b\n1|c")
+        self.db.run(self.define("avro", "id int, until timestamptz"))
+        self.assertRegex(self.db.error("TABLE s"), "^22007 .*out of range: 9223372036854775807")
+
     def test_avro_and_parquet_types(self):
         at, price = datetime.datetime(2024, 3, 14, 1, 2, 3, 4, datetime.UTC), decimal.Decimal("-0.05")
         fields = {
@@ -448,6 +514,71 @@ class FileSources(ServerTest):
     def test_rotation_within_a_pattern(self):
         self.check_rotations("app.log*")
 
+    def test_a_copy_under_another_name_is_not_loaded_again(self):
+        self.create_pipeline(path="*", options="tail = true")
+        log, loaded = self.folder / "app.log", []
+
+        def add(count):
+            self.append("app.log", json_lines(*range(len(loaded), len(loaded) + count)))
+            loaded.extend(range(len(loaded), len(loaded) + count))
+
+        # The short ones have less than the head by which a log is recognised.
+        for count, name in [(200, "app-20260105.log"), (2, "app-20260106.log"), (200, "2026-01-07.txt")]:
+            add(count)
+            shutil.copy(log, self.folder / name)
+            self.assertEqual(self.load(), loaded)
+            add(1)
+            self.assertEqual(self.load(), loaded)
+            log.write_text("")
+            self.assertEqual(self.load(), loaded)
+        for count, old, new in [(200, "app.log123.tmp", "app-2026-01-08.log.gz"), (2, "app.log.1", "app.log.2.gz")]:
+            add(count)
+            self.assertEqual(self.load(), loaded)
+            self.rename("app.log", old)
+            self.write(new, "")
+            self.assertEqual(self.load(), loaded)
+            (self.folder / new).write_bytes(gzip.compress((self.folder / old).read_bytes()))
+            self.assertEqual(self.load(), loaded)
+            (self.folder / old).unlink()
+        self.assertEqual((self.load(), self.letters()), (loaded, []))
+
+    def test_logs_that_only_begin_alike_are_both_loaded(self):
+        self.create_pipeline("csv (header = true)", path="*", options="tail = true")
+        header = f"id,name,{'x' * 2000}\n"
+        for name, text in {"a.csv": header + "1,a,\n", "a-2.csv": header, "b": "id,name\n7,b\n"}.items():
+            self.write(name, text)
+        self.assertEqual(self.load(), [1, 7])
+        self.write("c", "id,name\n7,b\n")
+        self.write("a.csv.1", header + "2,a,\n")
+        self.assertEqual(self.load(), [1, 2, 7, 7])
+        (self.folder / "a.csv").unlink()
+        self.load()
+        self.append("a-2.csv", "3,a,\n")
+        self.assertEqual((self.load(), self.letters()), ([1, 2, 3, 7, 7], []))
+
+    def test_copytruncate_under_a_writer_that_does_not_append(self):
+        self.create_pipeline(path="app.log", options="tail = true")
+        with (self.folder / "app.log").open("wb", buffering=0) as log:
+            # The first hole is shorter than a head, and the last is longer than a block, or in the soak a record.
+            for turn, padding in enumerate([0, 2000, 70 << 20 if SOAK else 300_000]):
+                log.write(json_lines(2 * turn).encode())
+                self.assertEqual(self.load(), list(range(2 * turn + 1)))
+                log.write(json_lines(2 * turn + 1).encode())
+                shutil.copy(self.folder / "app.log", self.folder / f"app.log.{turn}")
+                log.truncate(0)
+                log.seek(padding, os.SEEK_CUR)
+            log.write(json_lines(6).encode())
+        self.assertEqual((self.load(), self.letters()), (list(range(7)), []))
+        self.assertEqual(self.db.run("SELECT id, _line FROM s"), "6|1")
+
+    def test_a_log_in_gb18030_may_end_within_a_character(self):
+        self.create_pipeline("csv", path="app.log", options="tail = true, encoding = 'gb18030'")
+        text = "id,name\n1,上海\n2,𠮷祥\n".encode("gb18030")
+        for length, ids in [(-5, [1]), (-2, [1]), (None, [1, 2])]:
+            self.write("app.log", text[:length])
+            self.assertEqual((self.load(), self.letters()), (ids, []))
+        self.assertEqual(self.db.run("SELECT name FROM t ORDER BY id"), "上海\n𠮷祥")
+
     def test_a_log_is_followed_across_a_kill(self):
         form = r"pattern (pattern = '^(?<id>\d+) (?<name>.*)')"
         self.create_pipeline(form, trigger="ON CHANGE", options="tail = true")
@@ -520,6 +651,21 @@ class FileSources(ServerTest):
         objects["in/2024/a.json"] = json_lines(1, 3).encode()
         self.assertRegex(self.wait_for_pause(), "was modified after it was loaded")
         self.assertEqual(self.ids(), [1, 2])
+
+    def test_an_object_that_is_replaced_after_the_listing_is_loaded_once(self):
+        key, serve = "in/replaced/a.json", self.bucket._serve_object
+
+        def replace_after_listing(method, name, query, *rest):
+            response = serve(method, name, query, *rest)
+            self.bucket.objects[key] = json_lines(1, 2).encode()
+            return response
+
+        self.bucket.objects[key] = json_lines(1).encode()
+        self.addCleanup(self.bucket.objects.pop, key)
+        self.create_pipeline(path=f"s3://{NAME}/in/replaced/")
+        with mock.patch.object(self.bucket, "_serve_object", replace_after_listing):
+            self.assertEqual(self.load(), [1, 2])
+        self.assertEqual(self.load(), [1, 2])
 
     def test_a_parquet_object_is_fetched_once_and_in_few_requests(self):
         rows = 60_000

@@ -2,10 +2,13 @@
 
 use std::io::{Read, Seek, SeekFrom};
 
+use memchr::memchr;
 use sightline_connectors::memory::{MESSAGE_BYTES_MAX, Reservation};
 use sightline_files::Root;
 use sightline_files::feed::{Cancellation, convert_read_error};
 use sightline_types::error::{Error, Result};
+
+use super::head::is_zero_at;
 
 const BLOCK_BYTES: usize = 256 << 10;
 
@@ -20,6 +23,8 @@ pub(super) struct Input {
     has_ended: bool,
     /// The error that follows the window.
     failure: Option<Error>,
+    /// For a log: whether the start of its text has become a hole.
+    is_emptied: Option<Box<dyn FnMut() -> Result<bool> + Send>>,
     memory: Box<dyn Reservation>,
     cancellation: Cancellation,
 }
@@ -32,7 +37,27 @@ impl Input {
         cancellation: Cancellation,
     ) -> Input {
         let buffer = Vec::new();
-        Input { reader, stored_at, buffer, start: 0, offset: 0, has_ended: false, failure: None, memory, cancellation }
+        Input {
+            reader,
+            stored_at,
+            buffer,
+            start: 0,
+            offset: 0,
+            has_ended: false,
+            failure: None,
+            is_emptied: None,
+            memory,
+            cancellation,
+        }
+    }
+
+    /// Starts after the hole of a log. If the log is truncated and gets another, the input ends, since the rest is in a copy.
+    pub(super) fn start_log(&mut self, hole: u64, root: &Root, path: &str) -> Result<()> {
+        if let Some(stored_at) = self.stored_at {
+            let mut file = root.open(path)?;
+            self.is_emptied = Some(Box::new(move || is_zero_at(&mut file, stored_at + hole)));
+        }
+        self.skip_to(hole, root, path)
     }
 
     pub(super) fn get_window(&self) -> &[u8] {
@@ -73,6 +98,13 @@ impl Input {
         match self.reader.by_ref().take(wanted as u64).read_to_end(&mut self.buffer) {
             Ok(read) => self.has_ended = read < wanted,
             Err(error) => self.failure = Some(convert_read_error(error)),
+        }
+        if let Some(is_emptied) = &mut self.is_emptied
+            && memchr(0, &self.buffer[length..]).is_some()
+            && is_emptied()?
+        {
+            self.buffer.truncate(length);
+            self.has_ended = true;
         }
         Ok(())
     }

@@ -1,18 +1,19 @@
 //! Tracks files that grow and are rotated.
 //!
 //! A log is followed by its inode, which survives a rename. When the inode is gone or has other content, the log is searched
-//! by its first bytes, which survive `copytruncate`, compression and a move to another node.
+//! by its first bytes, which survive `copytruncate`, compression and a move to another node. A rotation may leave a copy beside
+//! the log for a while. The copy is not read, but remembered as the place where the log will continue.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};
-use std::io::Read;
 
+use memchr::memchr_iter;
 use serde::{Deserialize, Serialize};
 use sightline_connectors::chunk::ChunkBuilder;
-use sightline_connectors::failure::is_row_error;
-use sightline_files::feed::{FileStatus, convert_read_error, find_folder};
+use sightline_files::feed::{FileStatus, find_folder};
 use sightline_types::error::{Error, Result, SqlState};
 
+use super::head::Head;
 use super::tracker::{
     Cursor, DueFile, Files, Outcome, Plan, Tracker, compute_stamp, encode_position, is_default, reject_removed_file,
     report_replaced,
@@ -20,7 +21,9 @@ use super::tracker::{
 
 const LOGS_MAX: usize = 5000;
 /// So many bytes of text identify a log.
-const HEAD_BYTES: u64 = 1024;
+const HEAD_BYTES: usize = 1024;
+/// So many are compared to tell a copy from another log with the same header.
+const COMPARED_BYTES: usize = 1 << 20;
 /// Some tools round the modification time of a copy down.
 const TIME_TOLERANCE_US: i64 = 2_000_000;
 
@@ -36,6 +39,9 @@ struct Log {
     id: String,
     size: u64,
     modified_us: i64,
+    /// The zero bytes before the head. Older positions count them as its start.
+    #[serde(default, skip_serializing_if = "is_default")]
+    hole: u64,
     head_length: usize,
     head_checksum: u32,
     cursor: Cursor,
@@ -46,6 +52,17 @@ struct Log {
     has_open_line: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     is_rotated: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    copies: Vec<LogCopy>,
+}
+
+/// A file whose text is the start of a log's.
+#[derive(Clone, Serialize, Deserialize)]
+struct LogCopy {
+    id: String,
+    stamp: u32,
+    /// None unless all of it was compared.
+    end: Option<Cursor>,
 }
 
 /// One look at the files. It reads each directory and the head of each file at most once.
@@ -54,7 +71,9 @@ struct Survey<'a> {
     listed: &'a [FileStatus],
     by_id: HashMap<String, &'a FileStatus>,
     folders: HashMap<String, Vec<FileStatus>>,
-    heads: HashMap<String, Vec<u8>>,
+    heads: HashMap<String, Head>,
+    /// By id, the holes that logs had.
+    holes: HashMap<String, u64>,
     /// The ids of the files that belong to a log.
     claimed: HashSet<String>,
 }
@@ -76,10 +95,13 @@ impl Tracker for Logs {
             let message = format!("path \"{}\" matches more than {LOGS_MAX} logs", files.settings.path);
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).hint("Use a narrower pattern."));
         }
-        let mut survey = Survey::new(files, &listed);
+        let mut survey = Survey::new(files, &listed, &self.logs);
         let (mut found, mut lost, mut plan) = (Vec::new(), Vec::new(), Plan::default());
+        let mut unknown = Vec::new();
         for log in self.logs.iter().cloned() {
             match survey.find_by_id(&log)? {
+                // It was empty, and may have become a copy since.
+                Some(file) if log.head_length == 0 && !log.is_unchanged(&file) => unknown.push((Some(log), file)),
                 Some(file) => found.push(survey.claim(log, file)?),
                 None => lost.push(log),
             }
@@ -91,14 +113,19 @@ impl Tracker for Logs {
                 None => missing.push(log),
             }
         }
-        // In the order of their names, so that a log precedes its copies.
-        for file in &listed {
-            if survey.claimed.contains(&write_id(file)) || survey.is_copy(file, &found)? {
+        let waiting: HashSet<String> = unknown.iter().map(|(_, file)| write_id(file)).collect();
+        unknown
+            .extend(listed.iter().filter(|file| !waiting.contains(&write_id(file))).map(|file| (None, file.clone())));
+        // A log precedes its copies, whose names are longer.
+        unknown.sort_by_key(|(_, file)| (is_compressed(file), file.path.len()));
+        for (log, file) in unknown {
+            if survey.claimed.contains(&write_id(&file)) || survey.note_copy(&file, &mut found)? {
                 continue;
             }
-            match files.find_settle_wait(file, now_us).filter(|_| is_compressed(file)) {
-                Some(wait) => plan.unsettled.push(wait),
-                None => found.push(survey.claim(Log { path: file.path.clone(), ..Log::default() }, file.clone())?),
+            match (log, files.find_settle_wait(&file, now_us).filter(|_| is_compressed(&file))) {
+                (Some(log), _) => found.push(survey.claim(log, file)?),
+                (None, Some(wait)) => plan.unsettled.push(wait),
+                (None, None) => found.push(survey.claim(Log { path: file.path.clone(), ..Log::default() }, file)?),
             }
         }
         // Without any file, the volume may only be unmounted.
@@ -108,12 +135,13 @@ impl Tracker for Logs {
             }
         }
         self.logs = missing;
-        found.sort_by_key(|(log, _)| log.modified_us);
-        for (log, status) in found {
+        found.sort_by(|(a, _), (b, _)| (a.modified_us, &a.path).cmp(&(b.modified_us, &b.path)));
+        for (mut log, status) in found {
+            log.copies.retain(|copy| survey.find_copy(copy).is_some());
             let is_abandoned = log.is_rotated && files.find_settle_wait(&status, now_us).is_none();
             let is_complete = is_abandoned || is_compressed(&status) || files.settings.is_preview;
             if log.read_stamp != Some(compute_stamp(&status)) || log.has_open_line && is_complete {
-                plan.due.push(DueFile { status, is_complete });
+                plan.due.push(DueFile { status, is_complete, hole: log.hole });
             }
             self.logs.push(log);
         }
@@ -123,7 +151,7 @@ impl Tracker for Logs {
     fn begin(&mut self, files: &Files, file: &FileStatus) -> Result<Cursor> {
         let log = self.find_log(file).ok_or_else(|| Error::internal("a log was not planned"))?;
         // It may have been truncated and refilled while other files were read.
-        if !log.has_head(&read_head(files, file)?) {
+        if !log.has_head(&Head::read(files, file, log.hole, HEAD_BYTES)?) {
             return Err(report_replaced(file));
         }
         Ok(log.cursor)
@@ -143,8 +171,11 @@ impl Tracker for Logs {
 }
 
 impl Log {
-    fn has_head(&self, head: &[u8]) -> bool {
-        head.get(..self.head_length).is_some_and(|head| crc32fast::hash(head) == self.head_checksum)
+    fn has_head(&self, head: &Head) -> bool {
+        let mut start = vec![0; if self.hole == 0 { head.hole.min(HEAD_BYTES as u64) as usize } else { 0 }];
+        start.extend(&head.text);
+        let has_text = start.get(..self.head_length).is_some_and(|start| crc32fast::hash(start) == self.head_checksum);
+        has_text && (self.hole == 0 || self.hole == head.hole || self.head_length == 0)
     }
 
     fn has_unread_text(&self) -> bool {
@@ -156,10 +187,23 @@ impl Log {
     }
 }
 
+impl LogCopy {
+    fn new(file: &FileStatus, head: &Head) -> LogCopy {
+        let (offset, line) = (head.hole + head.text.len() as u64, memchr_iter(b'\n', &head.text).count() as u64);
+        let end = (head.text.len() < COMPARED_BYTES).then_some(Cursor { offset, line, ..Cursor::default() });
+        LogCopy { id: write_id(file), stamp: compute_stamp(file), end }
+    }
+
+    fn is_in(&self, file: &FileStatus) -> bool {
+        self.id == write_id(file) && self.stamp == compute_stamp(file)
+    }
+}
+
 impl<'a> Survey<'a> {
-    fn new(files: &'a Files, listed: &'a [FileStatus]) -> Survey<'a> {
+    fn new(files: &'a Files, listed: &'a [FileStatus], logs: &[Log]) -> Survey<'a> {
         let by_id = listed.iter().rev().map(|file| (write_id(file), file)).collect();
-        Survey { files, listed, by_id, folders: HashMap::new(), heads: HashMap::new(), claimed: HashSet::new() }
+        let holes = logs.iter().filter(|log| log.hole > 0).map(|log| (log.id.clone(), log.hole)).collect();
+        Survey { files, listed, by_id, folders: HashMap::new(), heads: HashMap::new(), holes, claimed: HashSet::new() }
     }
 
     /// Finds a log that has at most grown or been renamed.
@@ -181,8 +225,7 @@ impl<'a> Survey<'a> {
         if log.head_length == 0 {
             return Ok(None);
         }
-        let folder_length = find_folder(&log.path).len();
-        let stem = log.path[folder_length..].find('.').map_or(&log.path[..], |at| &log.path[..folder_length + at]);
+        let stem = &log.path[..log.path.len() - find_name(&log.path).len() + find_stem(&log.path).len()];
         let mut neighbours = self.list_neighbours(log)?;
         neighbours
             .retain(|file| file.path.starts_with(stem) && file.modified_us >= log.modified_us - TIME_TOLERANCE_US);
@@ -196,26 +239,57 @@ impl<'a> Survey<'a> {
                 return Ok(Some(file.clone()));
             }
         }
-        Ok(None)
+        // A copy that was taken early may be shorter than the head.
+        Ok(log.copies.iter().filter_map(|copy| self.find_copy(copy)).max_by_key(|file| file.modified_us).cloned())
     }
 
-    /// Whether a file is a copy of a log that still exists, as in the middle of a rotation.
-    fn is_copy(&mut self, file: &FileStatus, found: &[(Log, FileStatus)]) -> Result<bool> {
-        for (log, original) in found.iter().filter(|(log, _)| file.path.starts_with(&log.path)) {
-            let head = self.load_head(file)?.to_vec();
-            let is_whole_match = log.head_length as u64 == HEAD_BYTES && log.has_head(&head);
-            if is_whole_match || self.load_head(original)?.starts_with(&head) {
+    /// Finds a copy that has not changed, and is not a log itself.
+    fn find_copy(&self, copy: &LogCopy) -> Option<&'a FileStatus> {
+        self.by_id.get(&copy.id).copied().filter(|file| copy.is_in(file) && !self.claimed.contains(&copy.id))
+    }
+
+    /// Whether a file is a copy of a log that still exists, as in the middle of a rotation. If so, the log remembers it.
+    fn note_copy(&mut self, file: &FileStatus, found: &mut [(Log, FileStatus)]) -> Result<bool> {
+        if found.iter().flat_map(|(log, _)| &log.copies).any(|copy| copy.is_in(file)) {
+            return Ok(true);
+        }
+        let head = self.load_head(file)?.clone();
+        if head.text.is_empty() {
+            // A compressed file has no head until it is complete.
+            return Ok(is_compressed(file) && found.iter().any(|(log, _)| file.path.starts_with(&log.path)));
+        }
+        let (checksum, mut compared) = (crc32fast::hash(&head.text), None);
+        for (log, original) in found {
+            // Two logs may well begin with the same few lines, so those need a name that tells of a rotation.
+            let is_likely = if head.text.len() == HEAD_BYTES {
+                (log.head_length, log.head_checksum) == (HEAD_BYTES, checksum)
+            } else {
+                is_named_as_copy(file, original) && self.load_head(original)?.starts_with(&head)
+            };
+            if !is_likely {
+                continue;
+            }
+            let copy = match compared.take() {
+                Some(copy) => copy,
+                None => Head::read(self.files, file, head.hole, COMPARED_BYTES)?,
+            };
+            if Head::read(self.files, original, log.hole, copy.text.len())?.starts_with(&copy) {
+                log.copies.push(LogCopy::new(file, &copy));
                 return Ok(true);
             }
+            compared = Some(copy);
         }
         Ok(false)
     }
 
     /// Records that a log is now in this file.
     fn claim(&mut self, mut log: Log, file: FileStatus) -> Result<(Log, FileStatus)> {
-        if !log.is_unchanged(&file) {
+        // If the copy grows, it was another log after all, and what it gains is unread.
+        let end = log.copies.iter().find(|copy| copy.is_in(&file)).and_then(|copy| copy.end);
+        log.cursor = end.filter(|end| end.offset < log.cursor.offset).unwrap_or(log.cursor);
+        if !log.is_unchanged(&file) || log.read_stamp.is_none() {
             let head = self.load_head(&file)?;
-            (log.head_length, log.head_checksum) = (head.len(), crc32fast::hash(head));
+            (log.hole, log.head_length, log.head_checksum) = (head.hole, head.text.len(), crc32fast::hash(&head.text));
             (log.id, log.size, log.modified_us) = (write_id(&file), file.size, file.modified_us);
         }
         log.is_rotated |= log.path != file.path;
@@ -232,26 +306,38 @@ impl<'a> Survey<'a> {
         })
     }
 
-    fn load_head(&mut self, file: &FileStatus) -> Result<&[u8]> {
+    fn load_head(&mut self, file: &FileStatus) -> Result<&Head> {
         Ok(match self.heads.entry(write_id(file)) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(free) => free.insert(read_head(self.files, file)?),
+            Entry::Vacant(free) => {
+                let hole = self.holes.get(free.key()).copied().unwrap_or(0);
+                free.insert(Head::read(self.files, file, hole, HEAD_BYTES)?)
+            }
         })
     }
 }
 
-/// Returns the first bytes of the text; none of a damaged file.
-///
-/// # Errors
-/// 58P01 if the path no longer leads to this file.
-fn read_head(files: &Files, file: &FileStatus) -> Result<Vec<u8>> {
-    files.cancellation.check()?;
-    let mut head = Vec::new();
-    let text = files.root.open_text(&file.path, files.settings.encoding.as_deref(), false);
-    match text.and_then(|text| text.reader.take(HEAD_BYTES).read_to_end(&mut head).map_err(convert_read_error)) {
-        Err(error) if !is_row_error(&error) => Err(error),
-        _ => files.check_unchanged(file).map(|()| head),
-    }
+/// Whether a rotation would give such a name: `app.log` becomes `app.log.old`, `app-20260105.log` or any compressed file.
+fn is_named_as_copy(file: &FileStatus, original: &FileStatus) -> bool {
+    let stem = find_stem(&original.path);
+    let is_numbered = |rest: &str| {
+        let extends_number =
+            stem.ends_with(|c: char| c.is_ascii_digit()) && rest.starts_with(|c: char| c.is_ascii_digit());
+        rest.contains(|c: char| c.is_ascii_digit()) && !extends_number
+    };
+    file.path.starts_with(&original.path)
+        || find_name(&file.path).strip_prefix(stem).is_some_and(is_numbered)
+            && find_name(&file.path) != find_name(&original.path)
+        || is_compressed(file) && !is_compressed(original)
+}
+
+fn find_name(path: &str) -> &str {
+    path.rsplit_once('/').map_or(path, |(_, name)| name)
+}
+
+/// The name up to its first dot.
+fn find_stem(path: &str) -> &str {
+    find_name(path).split('.').next().unwrap_or_default()
 }
 
 fn write_id(file: &FileStatus) -> String {

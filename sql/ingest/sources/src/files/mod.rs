@@ -4,6 +4,7 @@
 //! those that grow and are rotated. The tracker's state is the position. [`records`] turns an open file into rows.
 //! Other nodes may each read a [`piece`] of the files that are due.
 
+mod head;
 mod input;
 mod json;
 mod logs;

@@ -70,9 +70,8 @@ impl PieceTracker {
     }
 
     pub(super) fn list_due(&self) -> impl Iterator<Item = DueFile> {
-        self.piece.files.iter().cloned().map(|(path, size, modified_us, tag)| DueFile {
-            status: FileStatus { path, size, modified_us, id: None, tag },
-            is_complete: true,
+        self.piece.files.iter().cloned().map(|(path, size, modified_us, tag)| {
+            DueFile::of_whole(FileStatus { path, size, modified_us, id: None, tag })
         })
     }
 }

@@ -248,8 +248,8 @@ impl Worker {
                 self.files.check_unchanged(file)?;
                 cursor = self.tracker.begin(&self.files, file)?;
                 let opened = check_size(&self.files.settings, file, cursor)
-                    .and_then(|()| OpenFile::new(&self.files, &self.context, &self.format, due, cursor));
-                self.files.check_unchanged(file)?;
+                    .and_then(|()| OpenFile::new(&self.files, &self.context, &mut self.format, due, cursor));
+                self.files.check_opened(file)?;
                 opened
             }
         };

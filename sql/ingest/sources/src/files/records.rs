@@ -119,7 +119,7 @@ impl OpenFile {
     pub(super) fn new(
         files: &Files,
         context: &Context,
-        format: &Format,
+        format: &mut Format,
         due: &DueFile,
         cursor: Cursor,
     ) -> Result<OpenFile> {
@@ -135,9 +135,10 @@ impl OpenFile {
                 let reader = SheetReader::open(root, path, options, wanted, cursor.line)?;
                 OpenFile::Sheet(Box::new(SheetFile { place, reader }))
             }
-            Format::Avro(_) => {
+            Format::Avro(decoder) => {
                 let mut input = Input::new(Box::new(root.open(path)?), Some(0), memory, cancellation);
                 let container = read_avro_part(&mut input, AvroContainer::read_header)?;
+                decoder.follow_aliases(&container);
                 input.skip_to(cursor.offset, root, path)?;
                 let block_memory = context.memory.open_reservation();
                 OpenFile::Avro(Box::new(AvroFile { place, input, container, block: None, block_memory }))
@@ -146,7 +147,10 @@ impl OpenFile {
                 // A guess could change as a log grows, and the offsets with it.
                 let guesses_legacy = matches!(format, Format::Csv(..)) && !files.settings.is_tail;
                 let text = root.open_text(path, files.settings.encoding.as_deref(), guesses_legacy)?;
-                let input = Input::new(text.reader, text.stored_at, memory, cancellation);
+                let mut input = Input::new(text.reader, text.stored_at, memory, cancellation);
+                if files.settings.is_tail {
+                    input.start_log(due.hole, root, path)?;
+                }
                 let mut file = TextFile::detect(place, input, format, files.settings.is_tail, due.is_complete)?;
                 file.input.skip_to(cursor.offset, root, path)?;
                 OpenFile::Text(Box::new(file))
@@ -244,7 +248,10 @@ impl TextFile {
         }
         if !self.input.has_ended() {
             let read = if self.input.is_full() { self.reject_long_record(chunk) } else { self.input.fill() };
-            return read.map(|()| None);
+            return match read {
+                Err(error) if !self.is_complete && is_cut_character(&error) => Ok(Some(Outcome::EndedInRecord)),
+                read => read.map(|()| None),
+            };
         }
         if self.place.cursor.is_in_array {
             return Err(refuse_file("the file ends inside a JSON array"));
@@ -436,6 +443,11 @@ impl SheetFile {
         self.place.cursor.line = number;
         Ok(None)
     }
+}
+
+/// A writer with a buffer stops at any byte.
+fn is_cut_character(error: &Error) -> bool {
+    error.message().starts_with("the file ends within a character")
 }
 
 /// Ctrl-Z ends a DOS file.

@@ -44,6 +44,14 @@ pub(super) struct DueFile {
     pub(super) status: FileStatus,
     /// Whether nothing will be appended, so that the last line needs no line break.
     pub(super) is_complete: bool,
+    /// The zero bytes before the text of a log.
+    pub(super) hole: u64,
+}
+
+impl DueFile {
+    pub(super) fn of_whole(status: FileStatus) -> DueFile {
+        DueFile { status, is_complete: true, hole: 0 }
+    }
 }
 
 /// A place between two records.
@@ -94,6 +102,19 @@ impl Files {
         } else {
             Err(report_replaced(file))
         }
+    }
+
+    /// As [`check_unchanged`](Self::check_unchanged), but also for an object, at the cost of a request. Once it is open, the
+    /// store refuses reads of another version.
+    pub(super) fn check_opened(&self, file: &FileStatus) -> Result<()> {
+        if file.id.is_some() || self.settings.is_preview {
+            return self.check_unchanged(file);
+        }
+        let now = self.root.open(&file.path)?;
+        // Not every store quotes a tag in both places.
+        let tags = [file.tag.as_str(), now.tag()].map(|tag| tag.trim_matches('"'));
+        let is_same = (tags[0] == tags[1] || tags.contains(&"")) && now.size()? == file.size;
+        if is_same { Ok(()) } else { Err(report_replaced(file)) }
     }
 }
 

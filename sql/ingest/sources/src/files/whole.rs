@@ -175,7 +175,7 @@ impl Tracker for WholeFiles {
         for file in listed.into_iter().filter(|file| file.size > 0) {
             let known = self.loaded.get(&hash_path(&file.path)).copied();
             if self.current.as_ref().is_some_and(|current| current.path == file.path) {
-                plan.due.insert(0, DueFile { status: file, is_complete: true });
+                plan.due.insert(0, DueFile::of_whole(file));
             } else if let Some(known) = known.filter(|known| known.version.stamp == compute_stamp(&file)) {
                 if known.removed_day != 0 {
                     self.remember(&file.path, known.version, known.is_rejected);
@@ -185,7 +185,7 @@ impl Tracker for WholeFiles {
             } else if let Some(wait) = files.find_settle_wait(&file, now_us) {
                 plan.unsettled.push(wait);
             } else if self.is_due(files, &file)? {
-                plan.due.push(DueFile { status: file, is_complete: true });
+                plan.due.push(DueFile::of_whole(file));
             }
         }
         self.skip_before_us = None;
