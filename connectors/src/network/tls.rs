@@ -1,18 +1,20 @@
 //! TLS for connectors, configured by the options `sslmode` and `sslrootcert`.
 
+mod certificate;
+mod verifier;
+
 use std::sync::Arc;
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::{CertificateError, ClientConfig, RootCertStore};
 use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+use self::verifier::Verifier;
 use super::CONNECT_TIMEOUT;
 use crate::options::{OptionSpec, Options, refuse_option};
 
@@ -26,8 +28,10 @@ pub enum TlsMode {
     Disable,
     /// Encrypts if the server offers it. Only for protocols that negotiate.
     Prefer,
-    /// Encrypts, and verifies the certificate only if `sslrootcert` is set.
+    /// Encrypts. With `sslrootcert` it is `VerifyCa`.
     Require,
+    /// Verifies who has signed the certificate, but not its name.
+    VerifyCa,
     VerifyFull,
 }
 
@@ -40,12 +44,14 @@ pub struct Tls {
 
 impl Tls {
     pub fn parse_options(options: &Options, default: TlsMode) -> Result<Tls> {
-        let mode = match options.choose(SSLMODE.name, &["disable", "prefer", "require", "verify-full"])? {
+        let mode = match options.choose(SSLMODE.name, &["disable", "prefer", "require", "verify-ca", "verify-full"])? {
             None if options.get(SSLROOTCERT.name).is_some() => TlsMode::VerifyFull,
             None => default,
             Some("disable") => TlsMode::Disable,
             Some("prefer") => TlsMode::Prefer,
             Some("require") => TlsMode::Require,
+            // Anybody can get a certificate for some name from the system's authorities.
+            Some("verify-ca") => options.require(SSLROOTCERT.name).map(|_| TlsMode::VerifyCa)?,
             Some(_) => TlsMode::VerifyFull,
         };
         let Some(pem) = options.get(SSLROOTCERT.name) else { return Ok(Tls { mode, roots: Vec::new() }) };
@@ -55,7 +61,7 @@ impl Tls {
     }
 
     pub fn verifies_certificate(&self) -> bool {
-        self.mode == TlsMode::VerifyFull || !self.roots.is_empty()
+        matches!(self.mode, TlsMode::VerifyCa | TlsMode::VerifyFull) || !self.roots.is_empty()
     }
 
     /// Performs the handshake.
@@ -65,7 +71,10 @@ impl Tls {
         let name = ServerName::try_from(host.to_string()).map_err(|cause| fail(cause.to_string()))?;
         let handshake = TlsConnector::from(self.build_config().await?).connect(name, socket);
         let finished = tokio::time::timeout(CONNECT_TIMEOUT, handshake).await.map_err(|_| fail("timed out".into()))?;
-        finished.map_err(|cause| fail(cause.to_string()))
+        finished.map_err(|cause| match advise(&cause) {
+            Some(hint) => fail(cause.to_string()).hint(hint),
+            None => fail(cause.to_string()),
+        })
     }
 
     #[boxed]
@@ -78,12 +87,10 @@ impl Tls {
         let algorithms = provider.signature_verification_algorithms;
         let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let builder = builder.map_err(|cause| Error::internal(cause.to_string()))?;
-        let builder = if self.verifies_certificate() {
-            builder.with_root_certificates(self.load_roots().await?)
-        } else {
-            builder.dangerous().with_custom_certificate_verifier(Arc::new(AnyCertificate(algorithms)))
-        };
-        Ok(Arc::new(builder.with_no_client_auth()))
+        let authorities = if self.verifies_certificate() { Some(self.load_roots().await?) } else { None };
+        let checks_name = self.mode == TlsMode::VerifyFull;
+        let verifier = Verifier { authorities, roots: self.roots.clone(), checks_name, algorithms };
+        Ok(Arc::new(builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)).with_no_client_auth()))
     }
 
     async fn load_roots(&self) -> Result<RootCertStore> {
@@ -98,43 +105,16 @@ impl Tls {
     }
 }
 
-/// Accepts any certificate whose key signs the handshake.
-#[derive(Debug)]
-struct AnyCertificate(WebPkiSupportedAlgorithms);
-
-type Verdict<T> = std::result::Result<T, rustls::Error>;
-
-impl ServerCertVerifier for AnyCertificate {
-    fn verify_server_cert(
-        &self,
-        _certificate: &CertificateDer<'_>,
-        _intermediates: &[CertificateDer<'_>],
-        _name: &ServerName<'_>,
-        _ocsp: &[u8],
-        _now: UnixTime,
-    ) -> Verdict<ServerCertVerified> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Verdict<HandshakeSignatureValid> {
-        verify_tls12_signature(message, certificate, signature, &self.0)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Verdict<HandshakeSignatureValid> {
-        verify_tls13_signature(message, certificate, signature, &self.0)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.supported_schemes()
+/// The cure for a certificate that was refused.
+fn advise(cause: &std::io::Error) -> Option<&'static str> {
+    let rustls::Error::InvalidCertificate(problem) = cause.get_ref()?.downcast_ref::<rustls::Error>()? else {
+        return None;
+    };
+    match problem {
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => Some(
+            "Give the certificate this host as a subject alternative name, or use sslmode 'verify-ca' with sslrootcert.",
+        ),
+        CertificateError::UnknownIssuer => Some("Set sslrootcert to the authority that has signed the certificate."),
+        _ => None,
     }
 }
