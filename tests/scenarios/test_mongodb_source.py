@@ -1,16 +1,19 @@
 """The MongoDB connector: documents as rows, pushdown, aggregations, logins, sync and change streams."""
 
+import contextlib
 import datetime
 import json
 import socket
+import socketserver
 import struct
+import threading
 import unittest
 import uuid
 
 import bson
 from bson import Binary, Decimal128, Int64, ObjectId
 from conditions import find_mismatches, generate_conditions
-from harness import SOAK
+from harness import SOAK, wait_for
 from mongodb_server import Mongodb, start_sharded_cluster
 from remote_source import RemoteSourceTest
 from test_postgres_source import create_certificates, quote
@@ -46,6 +49,40 @@ def frame(reply):
     return struct.pack("<5iB", 21 + len(body), 1, 1, 2013, 0, 0) + body
 
 
+class Relay(socketserver.ThreadingTCPServer):
+    """Passes commands on to MongoDB. While it is not `open`, it holds back those that `is_held` selects."""
+
+    daemon_threads = True
+
+    def __init__(self, source, is_held):
+        super().__init__((source.host, 0), None)
+        self.source, self.is_held, self.port = source, is_held, self.server_address[1]
+        self.open, self.holding = threading.Event(), threading.Event()
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, client, _):
+        def reply():
+            with contextlib.suppress(OSError):
+                while data := server.recv(65536):
+                    client.sendall(data)
+
+        address = (self.source.host, self.source.port)
+        with socket.create_connection(address) as server, client.makefile("rb") as stream, contextlib.suppress(OSError):
+            threading.Thread(target=reply, daemon=True).start()
+            while length := stream.read(4):
+                message = length + stream.read(int.from_bytes(length, "little") - 4)
+                if self.is_held(bson.decode(message[21:])):
+                    self.holding.set()
+                    self.open.wait(120)
+                server.sendall(message)
+            server.shutdown(socket.SHUT_RDWR)
+
+    def close(self):
+        self.open.set()
+        self.shutdown()
+        self.server_close()
+
+
 class MongodbSource(RemoteSourceTest):
     wrapper = "mongo_fdw"
     defaults = (("sslmode", "disable"),)
@@ -68,6 +105,34 @@ class MongodbSource(RemoteSourceTest):
         """For integer keys, and a field `v` of integers."""
         expected = [(str(found["_id"]), str(found["v"])) for found in self.remote[name].find().sort("_id")]
         self.wait_for_rows(f"SELECT _id, doc ->> 'v' FROM {name} ORDER BY _id::int", expected)
+
+    def fill(self, *names, count=3):
+        for name in names:
+            self.create_captured(name).insert_many({"_id": n, "v": n} for n in range(count))
+
+    def read_table(self, columns, table):
+        return self.db.run(f"SELECT {columns} FROM sys.subscription_tables WHERE remote_table = '{table}'")
+
+    def wait_for_table(self, table, state):
+        """An empty state means that the table is released."""
+        with contextlib.suppress(AssertionError):
+            wait_for(lambda: self.read_table("table_state", table) == state, 20)
+        self.assertEqual(self.read_table("table_state", table), state, self.db.run("TABLE sys.subscription_tables"))
+
+    def list_causes(self):
+        return self.db.run("SELECT error FROM sys.load_history WHERE error IS NOT NULL ORDER BY at")
+
+    def assert_follows(self, *names):
+        for name in names:
+            self.remote[name].update_many({}, {"$inc": {"v": 1}})
+            self.wait_until_equal(name)
+
+    def create_relay(self, is_held):
+        """Also creates the server `relayed`."""
+        relay = Relay(self.source, is_held)
+        self.addCleanup(relay.close)
+        self.create_server("relayed", port=relay.port, direct_connection="true")
+        return relay
 
     def test_values_are_the_same_in_scans_copies_and_changes(self):
         document = {f"c{n:02}": value for n, (value, *_) in enumerate(VALUES)}
@@ -170,6 +235,7 @@ class MongodbSource(RemoteSourceTest):
                 ({"direct_connection": "true"}, None),
                 ({"sslmode": "require"}, None),
                 ({"sslmode": None, "sslrootcert": self.certificates["ca.crt"]}, None),
+                ({"sslmode": "verify-ca", "sslrootcert": self.certificates["ca.crt"]}, None),
                 ({"sslmode": None}, "^08001 TLS"),
                 ({"password": "wrong"}, "^28P01"),
             ]
@@ -244,7 +310,7 @@ class MongodbSource(RemoteSourceTest):
         self.wait_until_equal("checking")
         self.wait_until_equal("savings")
 
-    def test_changes_are_applied_and_a_drop_pauses(self):
+    def test_changes_are_applied(self):
         collection = self.create_captured("t")
         collection.insert_many({"_id": n, "v": n} for n in range(4))
         self.subscribe("t", "ON ERROR DEAD LETTER INTO bad")
@@ -255,14 +321,137 @@ class MongodbSource(RemoteSourceTest):
         collection.update_many({}, {"$inc": {"v": 10}})
         collection.delete_one({"_id": 2})
         self.wait_until_equal("t")
-        collection.drop()
-        self.wait_for_pause('"drop"')
-        self.create_captured("t").insert_one({"_id": 1, "v": 1})
-        self.db.run("ALTER SUBSCRIPTION s RESTART")
+
+    def test_a_collection_that_is_dropped_or_renamed_is_released_until_it_returns(self):
+        self.fill("t", "u")
+        self.subscribe("t, u")
+        copied_at = self.read_table("copied_at", "u")
+        self.remote.t.insert_one({"_id": 3, "v": 3})
+        self.remote.t.rename("aside")
+        self.wait_for_table("t", "")
+        self.assert_follows("u")
+        self.assertEqual(self.db.run("SELECT count(*) FROM t"), "4")
+        self.remote.aside.delete_one({"_id": 0})
+        self.remote.aside.rename("t")
+        self.wait_for_table("t", "running")
+        self.assert_follows("t")
+        self.remote.t.drop()
+        self.wait_for_table("t", "")
+        self.fill("t", count=1)
+        self.wait_for_table("t", "running")
+        self.assert_follows("t", "u")
+        self.assertRegex(self.list_causes(), "(?s)was renamed.*was dropped")
+        self.assertEqual(self.read_table("copied_at", "u"), copied_at)
+
+    def test_a_collection_that_out_replaces_is_copied_again(self):
+        self.fill("t", "u")
+        self.subscribe("t, u")
+        self.remote.t.create_index("v")
+        self.assert_follows("t")
+        self.assertEqual(self.list_causes(), "")
+        self.remote.u.aggregate([{"$match": {"_id": {"$gt": 0}}}, {"$set": {"v": 70}}, {"$out": "t"}])
         self.wait_until_equal("t")
+        self.assert_follows("t", "u")
+        self.assertIn("was replaced", self.list_causes())
+
+    def test_a_dropped_database_is_followed_when_it_returns(self):
+        self.fill("t", "u")
+        self.subscribe("t, u")
+        self.source.client.drop_database(self.tenant)
+        self.wait_for_table("t", "")
+        self.wait_for_table("u", "")
+        self.db.run("PAUSE SUBSCRIPTION s; RESUME SUBSCRIPTION s")
+        self.fill("t", "u", count=2)
+        self.wait_for_table("t", "running")
+        self.wait_for_table("u", "running")
+        self.assert_follows("t", "u")
+
+    def test_missing_post_images_stop_one_collection_until_they_are_enabled(self):
+        self.fill("t", "u")
+        self.subscribe("t, u")
         self.remote.command("collMod", "t", changeStreamPreAndPostImages={"enabled": False})
-        collection.update_many({}, {"$inc": {"v": 1}})
-        self.wait_for_pause("post-images")
+        self.remote.t.update_many({}, {"$inc": {"v": 1}})
+        self.wait_for_table("t", "paused")
+        self.assertIn("collMod", self.read_table("table_reason", "t"))
+        self.assert_follows("u")
+        self.remote.command("collMod", "t", changeStreamPreAndPostImages={"enabled": True})
+        self.wait_for_table("t", "running")
+        self.assert_follows("t")
+
+    def test_the_list_of_collections_changes_without_copying_the_others(self):
+        self.fill("t", "u")
+        away = self.source.client.away
+        away.create_collection("w", changeStreamPreAndPostImages={"enabled": True})
+        self.subscribe("t, u")
+        copied_at = self.read_table("copied_at", "t")
+        # Each time, the position is that of a change which the next stream does not have.
+        self.assert_follows("u")
+        self.db.run("ALTER SUBSCRIPTION s SET TABLES (t, away.w)")
+        self.wait_for_table("w", "running")
+        away.w.insert_one({"_id": 1})
+        self.wait_for_rows("SELECT _id FROM w", [("1",)])
+        self.db.run("ALTER SUBSCRIPTION s SET TABLES (t)")
+        self.assert_follows("t")
+        self.assertEqual((self.read_table("copied_at", "t"), self.list_causes()), (copied_at, ""))
+
+    def test_writes_during_the_copy_of_one_collection_are_applied(self):
+        self.fill("t", "u", count=300)
+        relay = self.create_relay(lambda command: command.get("collection") == "t")
+        relay.open.set()
+        self.subscribe("t, u", server="relayed")
+        relay.open.clear()
+        relay.holding.clear()
+        self.db.run("ALTER SUBSCRIPTION s RESTART TABLE t")
+        self.assertTrue(relay.holding.wait(60))
+        # The copy has read the first 101 documents.
+        self.remote.t.delete_many({"_id": {"$in": [0, 100, 101, 200]}})
+        self.remote.t.insert_many({"_id": n, "v": -1} for n in (-1, 100, 101, 300))
+        self.remote.t.update_many({}, {"$inc": {"v": 1000}})
+        self.assert_follows("u")
+        self.assertEqual(self.db.run("SELECT count(*), max((doc ->> 'v')::int) FROM t"), "300|299")
+        relay.open.set()
+        self.wait_until_equal("t")
+        self.assert_follows("t")
+
+    def test_a_first_copy_that_outlasts_the_snapshot_window_ends(self):
+        self.fill("t", "u", count=300)
+        admin = self.source.client.admin
+        admin.command("setParameter", minSnapshotHistoryWindowInSeconds=1)
+        self.addCleanup(admin.command, "setParameter", minSnapshotHistoryWindowInSeconds=300)
+        began = self.remote.command("find", "t", limit=1)["operationTime"]
+
+        def has_expired():
+            self.remote.t.update_one({"_id": 0}, {"$inc": {"v": 1}})
+            snapshot = {"level": "snapshot", "atClusterTime": began}
+            return self.remote.command("find", "t", limit=1, readConcern=snapshot, check=False).get("code") == 239
+
+        relay = self.create_relay(lambda command: command.get("collection") == "t")
+        self.db.run("CREATE SUBSCRIPTION s SERVER relayed TABLES (t, u)")
+        self.addCleanup(self.db.run, "DROP SUBSCRIPTION s")
+        self.assertTrue(relay.holding.wait(60))
+        wait_for(has_expired, 60)
+        relay.open.set()
+        self.wait_until_equal("t")
+        self.assert_follows("u", "t")
+        self.assertIn("snapshot of the first copy", self.list_causes())
+
+    def test_capped_clustered_and_collated_collections_are_copied_alone(self):
+        kinds = {
+            "capped": {"capped": True, "size": 4096},
+            "clustered": {"clusteredIndex": {"key": {"_id": 1}, "unique": True}},
+            "collated": {"collation": {"locale": "en", "strength": 1}},
+        }
+        for name, options in kinds.items():
+            collection = self.remote.create_collection(name, changeStreamPreAndPostImages={"enabled": True}, **options)
+            collection.insert_many({"_id": n, "v": n} for n in range(3))
+        self.subscribe(", ".join(kinds))
+        for name in kinds:
+            self.wait_until_equal(name)
+            copied_at = self.read_table("copied_at", name)
+            self.db.run(f"ALTER SUBSCRIPTION s RESTART TABLE {name}")
+            wait_for(lambda name=name, old=copied_at: self.read_table("copied_at", name) != old)
+            self.wait_until_equal(name)
+        self.assert_follows(*kinds)
 
     def test_keys_with_the_same_text_have_separate_rows(self):
         collection = self.create_captured("t")
@@ -315,6 +504,22 @@ class MongodbSource(RemoteSourceTest):
                 t.update_one({"_id": n, "v": n}, {"$set": {"v": n + 1000}}, session=session)
         t.delete_one({"_id": 3, "v": 1003})
         self.wait_until_equal("t")
+        copied_at = self.read_table("copied_at", "t")
+        self.db.run("ALTER SUBSCRIPTION s RESTART TABLE t")
+
+        def is_copied():
+            found = t.find_one({"_id": 7})
+            with client.start_session() as session, session.start_transaction():
+                t.update_one(found, {"$inc": {"v": 1}}, session=session)
+            return self.read_table("copied_at", "t") != copied_at
+
+        wait_for(is_copied, 90)
+        self.wait_until_equal("t")
+        client.drop_database(self.tenant)
+        self.wait_for_table("t", "")
+        self.fill("t")
+        self.wait_for_table("t", "running")
+        self.assert_follows("t")
 
     @unittest.skipUnless(SOAK, "starts another server")
     def test_a_standalone_server_can_be_read_but_not_captured(self):

@@ -45,7 +45,7 @@ impl Server {
             options.require("host")?.split(',').map(|host| parse_address(host, port)).collect();
         let hosts = hosts.ok_or_else(|| refuse_option("host", "a list of hosts with optional ports, not a URI"))?;
         // The protocol does not negotiate TLS.
-        options.choose(SSLMODE.name, &["disable", "require", "verify-full"])?;
+        options.choose(SSLMODE.name, &["disable", "require", "verify-ca", "verify-full"])?;
         if options.get("user").or(options.get("password")).is_some() {
             options.require("user").and(options.require("password"))?;
         }
@@ -77,6 +77,8 @@ pub(crate) struct Connection {
     pub(crate) server: Arc<Server>,
     /// Whether it is a replica set or a sharded cluster.
     pub(crate) has_oplog: bool,
+    /// Whether it is a sharded cluster.
+    pub(crate) is_router: bool,
     pub(crate) wire_version: i32,
     /// Whether a command is running, or a cursor is open.
     pub(crate) is_busy: bool,
@@ -122,14 +124,16 @@ impl Connection {
             Box::new(plain)
         } else {
             let encrypted = server.tls.encrypt(plain, &address.0).await;
-            Box::new(
-                encrypted.map_err(|error| error.hint("If the server does not use TLS, set sslmode to 'disable'."))?,
-            )
+            Box::new(encrypted.map_err(|error| match error.get_hint() {
+                Some(_) => error,
+                None => error.hint("If the server does not use TLS, set sslmode to 'disable'."),
+            })?)
         };
         let mut connection = Connection {
             context: context.clone(),
             server: server.clone(),
             has_oplog: false,
+            is_router: false,
             wire_version: 0,
             is_busy: false,
             session: doc! { "id": Binary { subtype: BinarySubtype::Uuid, bytes: random::<16>()?.to_vec() } },
@@ -143,8 +147,8 @@ impl Connection {
         }
         let reply = tokio::time::timeout(CONNECT_TIMEOUT, connection.run("admin", command)).await;
         let hello = reply.map_err(|_| connection.report_timeout())??;
-        connection.has_oplog =
-            hello.get_str("setName").is_ok() || hello.get_str("msg").is_ok_and(|msg| msg == "isdbgrid");
+        connection.is_router = hello.get_str("msg").is_ok_and(|msg| msg == "isdbgrid");
+        connection.has_oplog = connection.is_router || hello.get_str("setName").is_ok();
         connection.wire_version = hello.get_i32("maxWireVersion").unwrap_or(0);
         Ok((connection, hello))
     }

@@ -2,6 +2,7 @@
 
 use bson::{Document, RawDocument, RawDocumentBuf, doc};
 use futures::StreamExt;
+use sightline_connectors::Context;
 use sightline_connectors::chunk::{CHUNK_ROWS, Chunk, ChunkBuilder};
 use sightline_connectors::database::{Chunks, RemoteColumn};
 use sightline_connectors::failure::report_bad_response;
@@ -26,7 +27,7 @@ pub(crate) struct Cursor {
 }
 
 /// A reply with a cursor.
-pub(crate) struct Batch(RawDocumentBuf);
+pub(crate) struct Batch(pub(crate) RawDocumentBuf);
 
 impl Batch {
     pub(crate) fn get_cursor(&self) -> Result<&RawDocument> {
@@ -108,23 +109,7 @@ impl Cursor {
         columns: &[RemoteColumn],
     ) -> Result<Option<Vec<Chunk>>> {
         let Some(batch) = self.read_batch(connection, None).await? else { return Ok(None) };
-        let (mut builder, mut chunks) = (ChunkBuilder::new(columns.len()), Vec::new());
-        let mut reservation = connection.context.memory.open_reservation();
-        for document in batch.list_documents()? {
-            match read_row(document, columns) {
-                Ok(row) => {
-                    row.iter().for_each(|value| builder.push_value(value.as_deref()));
-                    builder.end_row();
-                }
-                Err(error) => builder.reject(&describe_origin(document), document.as_bytes(), error),
-            }
-            if builder.is_full() {
-                chunks.push(builder.finish());
-                reservation.resize(chunks.iter().map(Chunk::count_bytes).sum())?;
-            }
-        }
-        chunks.extend((!builder.is_empty()).then(|| builder.finish()));
-        Ok(Some(chunks))
+        build_chunks(&connection.context, &batch.list_documents()?, columns).map(Some)
     }
 
     pub(crate) fn into_chunks(self, connection: Connection, columns: Vec<RemoteColumn>) -> Chunks {
@@ -135,6 +120,30 @@ impl Cursor {
         };
         futures::TryStreamExt::try_flatten(futures::stream::try_unfold((self, connection, columns), read)).boxed()
     }
+}
+
+pub(crate) fn build_chunks(
+    context: &Context,
+    documents: &[&RawDocument],
+    columns: &[RemoteColumn],
+) -> Result<Vec<Chunk>> {
+    let (mut builder, mut chunks) = (ChunkBuilder::new(columns.len()), Vec::new());
+    let mut reservation = context.memory.open_reservation();
+    for document in documents {
+        match read_row(document, columns) {
+            Ok(row) => {
+                row.iter().for_each(|value| builder.push_value(value.as_deref()));
+                builder.end_row();
+            }
+            Err(error) => builder.reject(&describe_origin(document), document.as_bytes(), error),
+        }
+        if builder.is_full() {
+            chunks.push(builder.finish());
+            reservation.resize(chunks.iter().map(Chunk::count_bytes).sum())?;
+        }
+    }
+    chunks.extend((!builder.is_empty()).then(|| builder.finish()));
+    Ok(chunks)
 }
 
 pub(crate) struct Collection {

@@ -3,11 +3,13 @@
 //! A column is a dotted path into the document, or `doc` for all of it. Every read goes to the primary.
 
 mod capture;
+mod captured;
 mod connection;
 mod cursor;
 mod filter;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
+mod position;
 mod query;
 mod scram;
 mod values;
@@ -16,7 +18,7 @@ use async_trait::async_trait;
 use bson::{Document, doc};
 use sightline_connectors::Context;
 use sightline_connectors::database::{
-    Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteName, RemoteTable, Scan, Wrapper,
+    Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteName, RemoteTable, Scan, Surveyed, Wrapper,
 };
 use sightline_connectors::network::tls::{SSLMODE, SSLROOTCERT};
 use sightline_connectors::options::{OptionSpec, Options};
@@ -62,7 +64,7 @@ impl Wrapper for Mongodb {
         let mut connection = connect(context, server).await?;
         let info = connection.run("admin", doc! { "buildInfo": 1 }).await?;
         let version = format!("MongoDB {}", info.get_str("version").map_err(report_bad_bson)?);
-        Ok(Probe { version, missing: capture::list_missing(&connection) })
+        Ok(Probe { version, missing: captured::list_missing(&connection) })
     }
 
     async fn list_tables(
@@ -127,19 +129,36 @@ impl Wrapper for Mongodb {
     }
 
     async fn list_captured(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<Vec<RemoteTable>> {
-        capture::list_tables(&mut connect(context, server).await?, spec).await
+        let surveyed = captured::survey_collections(&mut connect(context, server).await?, spec).await?;
+        surveyed.into_iter().map(|surveyed| surveyed.table).collect()
+    }
+
+    async fn survey_captured(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<Vec<Surveyed>> {
+        let mut surveyed = captured::survey_collections(&mut connect(context, server).await?, spec).await?;
+        surveyed.retain(|found| !found.table.as_ref().is_err_and(|error| error.code() == SqlState::UNDEFINED_TABLE));
+        Ok(surveyed)
     }
 
     async fn start_capture(
         &self,
         context: &Context,
         server: &Options,
-        _spec: &CaptureSpec,
+        spec: &CaptureSpec,
         tables: &[RemoteTable],
         position: Option<&str>,
     ) -> Result<Box<dyn Capture>> {
         let connection = connect(context, server).await?;
-        Ok(Box::new(capture::StreamCapture::start(connection, tables, position).await?))
+        Ok(Box::new(capture::StreamCapture::start(connection, spec, tables, position).await?))
+    }
+
+    async fn copy_table(
+        &self,
+        context: &Context,
+        server: &Options,
+        _spec: &CaptureSpec,
+        table: &RemoteTable,
+    ) -> Result<Chunks> {
+        captured::copy_collection(connect(context, server).await?, table).await
     }
 
     /// The server stores nothing for a change stream.
