@@ -51,7 +51,8 @@ class Mariadb:
             probe.bind((self.host, 0))
             self.port = probe.getsockname()[1]
         self.start()
-        self.run(f"""CREATE USER {self.user} IDENTIFIED BY '{self.password}';
+        # Not logged, since a replica has its own.
+        self.run(f"""SET sql_log_bin = 0; CREATE USER {self.user} IDENTIFIED BY '{self.password}';
                      GRANT {self.privileges} ON *.* TO {self.user}""")
 
     def create_data(self):
@@ -85,11 +86,30 @@ class Mariadb:
         self.process.wait()
         self.folder.cleanup()
 
-    def run(self, sql, database=None):
-        """Runs statements as root, in UTC and without strict mode. Returns the rows of the last one, as text."""
+    def purge_logs(self):
+        # MariaDB retains a file until its transactions are flushed.
+        def is_purged():
+            logs = self.run("SHOW BINARY LOGS")
+            self.run(f"PURGE BINARY LOGS TO '{logs[-1][0]}'")
+            return len(logs) == 1
+
+        self.run("FLUSH BINARY LOGS")
+        wait_for(is_purged)
+
+    def replicate(self, source):
+        self.run(f"""CHANGE MASTER TO master_host = '{source.host}', master_port = {source.port},
+            master_user = '{source.user}', master_password = '{source.password}', master_use_gtid = slave_pos;
+            START REPLICA""")
+
+    def connect(self, database=None):
+        """Opens a session as root, in UTC and without strict mode."""
         login = {"unix_socket": str(self.socket), "user": "root", "database": database, "ssl_disabled": True}
         session = {"autocommit": True, "sql_mode": "", "init_command": "SET time_zone = '+00:00'"}
-        with pymysql.connect(**login, **session, client_flag=CLIENT.MULTI_STATEMENTS) as connection:
+        return pymysql.connect(**login, **session, client_flag=CLIENT.MULTI_STATEMENTS)
+
+    def run(self, sql, database=None):
+        """Runs statements in a new session. Returns the rows of the last one, as text."""
+        with self.connect(database) as connection:
             connection.decoders = {}
             with connection.cursor() as cursor:
                 cursor.execute(sql)
@@ -102,10 +122,14 @@ class Mariadb:
 class Mysql(Mariadb):
     """MySQL from conda-forge."""
 
-    privileges = Mariadb.privileges + ", LOCK TABLES"
     own_settings = ("--innodb-redo-log-capacity=8M", "--loose-mysqlx=OFF")
 
     def create_data(self):
         program = find_program("mysqld")
         run(program, *self.options, "--initialize-insecure", timeout=600)
         return program
+
+    def replicate(self, source):
+        self.run(f"""CHANGE REPLICATION SOURCE TO source_host = '{source.host}', source_port = {source.port},
+            source_user = '{source.user}', source_password = '{source.password}', source_auto_position = 1,
+            get_source_public_key = 1; START REPLICA""")

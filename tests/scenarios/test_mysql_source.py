@@ -1,9 +1,11 @@
 """The MySQL connector against MariaDB. test_mysql_source_soak.py runs the same tests against MySQL."""
 
+import contextlib
 import socket
 import unittest
 from pathlib import Path
 
+import psycopg
 from conditions import find_mismatches, generate_conditions
 from harness import SOAK, wait_for
 from mysql_server import Mariadb
@@ -51,6 +53,10 @@ TYPES = [
         (f"char(4) CHARACTER SET {name}", "'上海'", "text", "上海")
         for name in ("gbk", "euckr", "cp932", "ucs2", "utf16")
     ),
+    # The web's standard maps the last code of each differently.
+    ("varchar(9) CHARACTER SET gb2312", "x'61c9cfa1a4'", "text", "a上\u30fb"),
+    ("varchar(9) CHARACTER SET big5", "x'61a457a145'", "text", "a上\u2022"),
+    ("varchar(9) CHARACTER SET sjis", "x'b18fe38160'", "text", "\uff71上\u301c"),
     ("longtext", "''", "text", ""),
     ("binary(4)", "x'ff01'", "bytea", r"\xff010000"),
     ("mediumblob", "x'005c27'", "bytea", r"\x005c27"),
@@ -60,20 +66,19 @@ TYPES = [
 ]
 
 
-class MysqlSource(RemoteSourceTest):
+class MysqlTest(RemoteSourceTest):
     wrapper = "mysql_fdw"
     product = Mariadb
-    own_types = (
-        ("json", """'{"a":1}'""", "text", '{"a":1}'),
-        ("uuid", "'123e4567-e89b-12d3-a456-426655440000'", "uuid", "123e4567-e89b-12d3-a456-426655440000"),
-    )
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.certificates = create_certificates()
-        cls.source = cls.product(SETTINGS, cls.certificates)
+        cls.source = cls.start_source()
         cls.addClassCleanup(cls.source.close)
+
+    @classmethod
+    def start_source(cls):
+        return cls.product()
 
     def setUp(self):
         super().setUp()
@@ -82,11 +87,57 @@ class MysqlSource(RemoteSourceTest):
     def run_remote(self, sql):
         return self.source.run(sql, self.tenant)
 
-    def import_tables(self):
-        self.db.run(f'CREATE SCHEMA f; IMPORT FOREIGN SCHEMA "{self.tenant}" FROM SERVER r INTO f')
-
     def wait_until_equal(self, query):
         self.wait_for_rows(query, self.run_remote(query))
+
+    def wait_for_copy(self, table="t"):
+        """Waits until the table is running with the source's columns and rows. Its first column must be its key."""
+        columns = [name for name, *_ in self.run_remote(f"SHOW COLUMNS FROM {table}")]
+        query = f"SELECT {', '.join(columns)} FROM {table} ORDER BY 1"
+        expected = self.run_remote(query)
+
+        def is_equal():
+            # The query fails until the copy has the columns.
+            with contextlib.suppress(psycopg.Error):
+                return self.read_table(table) == "running|" and self.db.rows(query) == expected
+            return False
+
+        with contextlib.suppress(AssertionError):
+            wait_for(lambda: is_equal() or self.read_state().startswith("paused"), 60)
+        self.assertEqual(self.read_table(table), "running|", self.read_state())
+        self.assertEqual(self.db.rows(query), expected, f"{self.read_state()} {self.list_causes()}")
+
+    def read_table(self, table):
+        query = f"SELECT table_state, table_reason FROM sys.subscription_tables WHERE remote_table = '{table}'"
+        return self.db.run(query)
+
+    def list_causes(self):
+        """Why tables were copied again."""
+        rows = self.db.rows("SELECT error FROM sys.load_history WHERE error IS NOT NULL ORDER BY at")
+        return [error for (error,) in rows]
+
+    def check_copied_again(self, statement, cause):
+        earlier = len(self.list_causes())
+        self.run_remote(statement)
+        with contextlib.suppress(AssertionError):
+            wait_for(lambda: self.list_causes()[earlier:])
+        self.assertRegex("".join(self.list_causes()[earlier:]), f"HV021.*{cause}", statement)
+        self.wait_for_copy()
+
+
+class MysqlSource(MysqlTest):
+    own_types = (
+        ("json", """'{"a":1}'""", "text", '{"a":1}'),
+        ("uuid", "'123e4567-e89b-12d3-a456-426655440000'", "uuid", "123e4567-e89b-12d3-a456-426655440000"),
+    )
+
+    @classmethod
+    def start_source(cls):
+        cls.certificates = create_certificates()
+        return cls.product(SETTINGS, cls.certificates)
+
+    def import_tables(self):
+        self.db.run(f'CREATE SCHEMA f; IMPORT FOREIGN SCHEMA "{self.tenant}" FROM SERVER r INTO f')
 
     def test_values_are_the_same_in_scans_copies_and_changes(self):
         types = [*TYPES, *self.own_types]
@@ -270,20 +321,19 @@ class MysqlSource(RemoteSourceTest):
         self.wait_until_equal("SELECT * FROM t ORDER BY b, a")
         self.assertEqual(self.db.run("SELECT count(*) FROM bad WHERE line LIKE '%copied%'"), "1")
 
-    def test_new_columns_are_added_and_other_changes_pause(self):
+    def test_new_columns_are_added_and_another_type_is_copied(self):
         self.run_remote("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
         self.subscribe("t")
         self.run_remote("""INSERT INTO t VALUES (2, 2);
             ALTER TABLE t ADD note varchar(9) DEFAULT 'it''s' AFTER id, ADD n int NOT NULL;
             ALTER TABLE t ALTER note DROP DEFAULT; INSERT INTO t VALUES (3, 'new', 3, 3)""")
         self.wait_for_rows("SELECT * FROM t ORDER BY id", self.run_remote("SELECT id, v, note, n FROM t ORDER BY id"))
-        self.run_remote("ALTER TABLE t MODIFY v int unsigned; INSERT INTO t VALUES (4, 'big', 4000000000, 4)")
-        self.wait_for_pause("MODIFY v")
-        self.db.run("ALTER SUBSCRIPTION s RESTART")
-        self.wait_until_equal("SELECT id, note, n FROM t ORDER BY id")
+        self.assertEqual(self.list_causes(), [])
+        change = "ALTER TABLE t MODIFY v int unsigned; INSERT INTO t VALUES (4, 'big', 4000000000, 4)"
+        self.check_copied_again(change, "column `v`")
         self.assertEqual(self.db.run("SELECT max(v) FROM t"), "4000000000")
 
-    def test_alterations_whose_rows_are_not_in_the_log_pause(self):
+    def test_alterations_whose_rows_are_not_in_the_log_are_copied(self):
         self.run_remote("""CREATE TABLE parent (id int PRIMARY KEY); INSERT INTO parent VALUES (1);
             CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)""")
         self.subscribe("t")
@@ -294,14 +344,11 @@ class MysqlSource(RemoteSourceTest):
             ("ADD v varchar(5) DEFAULT 007", "new column `v`"),
             ("ADD x enum('0', '1') NOT NULL DEFAULT 1", "new column `x`"),
         ]:
-            self.run_remote(f"ALTER TABLE t {clauses}")
-            self.wait_for_pause(reason)
-            self.db.run("ALTER SUBSCRIPTION s RESTART")
-            self.wait_until_equal("SELECT * FROM t")
+            self.check_copied_again(f"ALTER TABLE t {clauses}", reason)
         self.run_remote("ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE")
         self.wait_for_pause("cascading")
 
-    def test_a_log_that_lacks_changes_pauses(self):
+    def test_changes_that_the_log_lacks_are_copied_but_a_purged_log_pauses(self):
         self.run_remote("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
         self.subscribe("t")
         for statement, reason in [
@@ -309,26 +356,14 @@ class MysqlSource(RemoteSourceTest):
             ("SET binlog_row_image = MINIMAL; UPDATE t SET v = v + 1", "binlog_row_image"),
             ("XA START 'x'; UPDATE t SET v = v + 1; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'", "XA transaction"),
         ]:
-            self.run_remote(statement)
-            self.wait_for_pause(reason)
-            self.db.run("ALTER SUBSCRIPTION s RESTART")
-            self.wait_until_equal("SELECT * FROM t")
+            self.check_copied_again(statement, reason)
         self.db.run("PAUSE SUBSCRIPTION s")
         self.source.stop()
         self.source.start()
-        self.run_remote("UPDATE t SET v = 0; FLUSH BINARY LOGS")
-        self.purge_logs()
+        self.run_remote("UPDATE t SET v = 0")
+        self.source.purge_logs()
         self.db.run("RESUME SUBSCRIPTION s")
         self.wait_for_pause("1236")
-
-    def purge_logs(self):
-        # MariaDB retains a file until its transactions are flushed.
-        def is_purged():
-            logs = self.run_remote("SHOW BINARY LOGS")
-            self.run_remote(f"PURGE BINARY LOGS TO '{logs[-1][0]}'")
-            return len(logs) == 1
-
-        wait_for(is_purged)
 
     def test_tables_that_cannot_be_captured_are_refused(self):
         self.run_remote("""CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE keyless (n int);

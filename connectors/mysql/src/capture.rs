@@ -1,52 +1,59 @@
-//! Change capture: a copy in one snapshot, then the binary log from that snapshot's position.
+//! Change capture: a copy in one snapshot, then the binary log from just before that snapshot.
 //!
-//! 1. Without a stored position, [`start_snapshot`] opens a consistent snapshot and learns its place in the log.
-//! 2. [`TableCopy`] reads the tables one after another in that snapshot. A `Commit` with that position ends the copy.
+//! 1. Without a stored position, [`start_snapshot`] opens a consistent snapshot between two known points of the log.
+//! 2. [`FirstCopy`] reads the tables in that snapshot. A `Commit` with the first point ends the copy.
 //! 3. [`Follower`] reads the log from there, and ends each transaction with a `Commit` that has the position after it.
+//!    Those up to the second point count as one: each change replaces a whole row, so it does not matter which of them
+//!    the snapshot had seen.
 //!
 //! Nothing is stored here or on the source. The receiver commits rows together with the position of their `Commit`.
 //! After an error, a crash or a failover of the receiver, a new capture starts from the stored position: at step 1 if
-//! the copy had not committed, and otherwise at step 3. So no change is lost or applied twice.
+//! the copy had not committed, and otherwise at step 3. So no change is lost. On another server it continues by GTID:
+//! see [`failover`]. It cannot keep the source from removing a log that is still needed.
 //!
-//! A position is a file and an offset, not a GTID, so capture does not follow a failover of the source. Nor can it keep
-//! the source from removing a log that is still needed. In both cases the subscription has to be restarted.
-//!
-//! By default the log has no column names, so rows are decoded by the current catalog. Two checks make that safe: the
-//! position has a checksum of the column definitions, and a logged statement that changes them, other than to add
-//! columns, is an error.
+//! By default the log has no column names, so rows are decoded by definitions from the catalog. Two checks make that
+//! safe: the position has a checksum of each table's definition, and each logged statement that changes one is either
+//! followed ([`alter`]) or detaches the table, which the receiver then copies again.
 
+mod alter;
+mod codes;
+mod compression;
+mod failover;
 mod follower;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod fuzzing;
+mod gtid;
 mod image;
 mod json;
+mod position;
+mod shape;
+mod snapshot;
 mod statements;
 mod tables;
+mod writes;
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use serde::{Deserialize, Serialize};
-use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event, RemoteTable};
-use sightline_connectors::failure::{POSITION_LOST, report_bad_response};
+use sightline_connectors::database::{Capture, CaptureSpec, Event, RemoteName, RemoteTable, Surveyed};
+use sightline_connectors::failure::{SCHEMA_CHANGED, report_lost_connection};
 use sightline_types::error::{Error, Result, SqlState};
 
+use self::failover::Tracker;
 use self::follower::{Connect, Follower};
-use self::tables::{Captured, compute_checksum, has_primary_key, read_capturable, report_change};
+use self::position::Position;
+pub(crate) use self::snapshot::copy_table;
+use self::snapshot::{FirstCopy, hold_definition, read_log_end, start_snapshot};
+use self::tables::{Captured, blame_table, find_schema, is_missing, read_capturable, report_change, sum_checksums};
 use crate::connection::Connection;
-use crate::rows::{Rows, Statement};
-use crate::select::{quote_table, write_select};
+
+/// The other tables wait while one is attached, so it waits only briefly for a table that is locked.
+const START_ATTACHING: [&str; 2] = ["SET lock_wait_timeout = 2", "START TRANSACTION"];
 
 /// The values that capture needs, of those variables that the server has.
-const REQUIRED_SETTINGS: &[(&str, &str)] = &[
-    ("log_bin", "ON"),
-    ("binlog_format", "ROW"),
-    ("binlog_row_image", "FULL"),
-    ("binlog_row_value_options", ""),
-    ("binlog_transaction_compression", "OFF"),
-    ("log_bin_compress", "OFF"),
-];
+const REQUIRED_SETTINGS: &[(&str, &str)] =
+    &[("log_bin", "ON"), ("binlog_format", "ROW"), ("binlog_row_image", "FULL"), ("binlog_row_value_options", "")];
 
 /// The server's global variables.
 pub(crate) struct Settings(HashMap<String, String>);
@@ -81,7 +88,7 @@ impl Settings {
         let needed: &[(&str, &str)] = if self.is_mariadb() {
             &[("REPLICATION SLAVE", " ON *.* "), ("BINLOG MONITOR", " ON *.* ")]
         } else {
-            &[("REPLICATION SLAVE", " ON *.* "), ("REPLICATION CLIENT", " ON *.* "), ("LOCK TABLES", " ON ")]
+            &[("REPLICATION SLAVE", " ON *.* "), ("REPLICATION CLIENT", " ON *.* ")]
         };
         let missing = needed.iter().filter(|(privilege, scope)| !has(privilege, scope));
         Ok(missing.map(|(privilege, _)| format!("Grant {privilege} to the user.")).collect())
@@ -98,33 +105,18 @@ fn refuse_log(remedy: &str) -> Error {
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
 }
 
-/// The end of a transaction in the log. It is stored as JSON.
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
-struct Position {
-    file: String,
-    offset: u32,
-    /// When the file was created, if known. After `RESET MASTER` another file has the same name.
-    created: Option<u32>,
-    /// Files and offsets mean nothing on another server.
-    server_id: String,
-    /// See [`compute_checksum`].
-    columns: u32,
-}
-
-impl Position {
-    fn to_commit(&self, time: Option<i64>) -> Event {
-        Event::Commit { position: serde_json::to_string(self).expect("strings and numbers are valid JSON"), time }
-    }
-}
-
-pub(crate) async fn list_tables(connection: &mut Connection, spec: &CaptureSpec) -> Result<Vec<RemoteTable>> {
+async fn check_source(connection: &mut Connection, spec: &CaptureSpec) -> Result<()> {
     if spec.tables.is_empty() || !spec.publications.is_empty() {
         return Err(Error::new(
             SqlState::INVALID_PARAMETER_VALUE,
             "a subscription to MySQL needs TABLES, not PUBLICATION",
         ));
     }
-    Settings::read(connection).await?.check()?;
+    Settings::read(connection).await?.check()
+}
+
+pub(crate) async fn list_tables(connection: &mut Connection, spec: &CaptureSpec) -> Result<Vec<RemoteTable>> {
+    check_source(connection, spec).await?;
     let mut tables = Vec::new();
     for name in &spec.tables {
         tables.push(read_capturable(connection, name).await?.describe());
@@ -132,157 +124,145 @@ pub(crate) async fn list_tables(connection: &mut Connection, spec: &CaptureSpec)
     Ok(tables)
 }
 
-pub(crate) struct LogCapture {
-    /// Events that precede the copy.
-    pending: Vec<Event>,
-    copy: Option<TableCopy>,
-    follower: Follower,
+pub(crate) async fn survey_tables(connection: &mut Connection, spec: &CaptureSpec) -> Result<Vec<Surveyed>> {
+    check_source(connection, spec).await?;
+    let mut tables = Vec::new();
+    for name in &spec.tables {
+        match read_capturable(connection, name).await {
+            Ok(table) => {
+                let keeps_removed_rows = spec.keeps_removed_partitions && table.is_partitioned;
+                tables.push(Surveyed { keeps_removed_rows, ..Surveyed::from(table.describe()) });
+            }
+            Err(error) if is_missing(&error) => {}
+            Err(error) => {
+                let name = RemoteName { schema: Some(find_schema(connection, name)?), name: name.name.clone() };
+                let empty = RemoteTable { name, columns: Vec::new(), key: Vec::new() };
+                tables.push(Surveyed { table: Err(blame_table(&empty.name, error)?), ..Surveyed::from(empty) });
+            }
+        }
+    }
+    Ok(tables)
 }
 
-struct TableCopy {
-    connection: Connection,
-    table: usize,
-    rows: Option<Rows>,
+pub(crate) struct LogCapture {
+    copy: Option<FirstCopy>,
+    follower: Follower,
 }
 
 impl LogCapture {
     pub(crate) async fn start(
         mut connection: Connection,
-        slot: &str,
+        spec: &CaptureSpec,
         known: &[RemoteTable],
         stored: Option<&str>,
     ) -> Result<LogCapture> {
         let settings = Settings::read(&mut connection).await?;
         settings.check()?;
-        let mut position = match stored {
-            Some(text) => {
-                serde_json::from_str(text).map_err(|_| Error::new(POSITION_LOST, "the stored position is invalid"))?
+        let Some(stored) = stored else { return Self::start_copy(connection, &settings, spec, known).await };
+        let position = Position::parse(stored)?;
+        let tables = resume_tables(&mut connection, known, &position).await?;
+        let mut follower = create_follower(&mut connection, &settings, spec, position).await?;
+        for (number, table) in tables.into_iter().enumerate() {
+            match table {
+                Ok(table) => follower.add_table(&mut connection, number, table).await?,
+                Err(error) => follower.push_detach(number, error, false),
             }
-            None => start_snapshot(&mut connection, &settings, known).await?,
+        }
+        follower.announce_position();
+        Ok(LogCapture { copy: None, follower })
+    }
+
+    async fn start_copy(
+        mut connection: Connection,
+        settings: &Settings,
+        spec: &CaptureSpec,
+        known: &[RemoteTable],
+    ) -> Result<LogCapture> {
+        // The receiver adapts its tables before it tries again.
+        let retry = |error: Error| {
+            let is_outdated = error.code() == SCHEMA_CHANGED || is_missing(&error);
+            if is_outdated { Error::new(SqlState::SERIALIZATION_FAILURE, error.message()) } else { error }
         };
-        if position.server_id != settings.get("server_id") {
-            let message = format!("the position belongs to the server with server_id {}", position.server_id);
-            return Err(Error::new(POSITION_LOST, message));
+        let (start, end) = start_snapshot(&mut connection, settings, known).await.map_err(retry)?;
+        let position = Position {
+            overlap_end: (start != end).then_some(end),
+            file: start.file,
+            offset: start.offset,
+            server_id: settings.get("server_id").to_string(),
+            ..Position::default()
+        };
+        let mut follower = create_follower(&mut connection, settings, spec, position).await?;
+        for (number, known) in known.iter().enumerate() {
+            let table = Captured::read(&mut connection, known, true).await.map_err(retry)?;
+            follower.add_table(&mut connection, number, table).await?;
         }
-        let (mut tables, mut pending) = (Vec::new(), Vec::new());
-        for (index, known) in known.iter().enumerate() {
-            let table = read_capturable(&mut connection, &known.name).await?;
-            // On resuming, columns that the receiver lacks are left out until the log adds them.
-            let mut captured = Captured::new(known.clone(), &table)?;
-            captured.has_primary_key = has_primary_key(&mut connection, &captured).await?;
-            // The log will not announce the columns that were added before the snapshot.
-            if stored.is_none() && captured.layout.len() < table.columns.len() {
-                let added = table.columns.iter().filter(|column| !captured.has_column(&column.name));
-                let added = added.map(|column| (column.describe(), Cell::Null)).collect();
-                pending.push(captured.add_columns(index, &table, added)?);
-            }
-            tables.push(captured);
-        }
-        if stored.is_none() {
-            position.columns = compute_checksum(&tables);
-        } else if position.columns != compute_checksum(&tables) {
-            return Err(report_change("a captured table", "the definition of a column has changed"));
-        }
-        let (context, server) = (connection.context.clone(), connection.server.clone());
-        let reservation = context.memory.open_reservation();
-        let connect: Connect = Box::new(move || {
-            let (context, server) = (context.clone(), server.clone());
-            Box::pin(async move { Connection::open(&context, &server).await })
+        follower.note_tables();
+        Ok(LogCapture { copy: Some(FirstCopy::new(connection, known)), follower })
+    }
+}
+
+/// Returns each table as it was at the position, or why that is not known.
+async fn resume_tables(
+    connection: &mut Connection,
+    known: &[RemoteTable],
+    position: &Position,
+) -> Result<Vec<Result<Captured>>> {
+    let mut tables = Vec::new();
+    for known in known {
+        tables.push(match Captured::read(connection, known, false).await {
+            Ok(table) => Ok(table),
+            Err(error) => Err(blame_table(&known.name, error)?),
         });
-        let follower = Follower::new(connect, reservation, &settings, slot, tables, position);
-        Ok(LogCapture {
-            pending,
-            copy: stored.is_none().then_some(TableCopy { connection, table: 0, rows: None }),
-            follower,
-        })
     }
-}
-
-/// Returns the current file and offset, and the lists of `binlog_do_db` and `binlog_ignore_db`.
-async fn read_log_status(connection: &mut Connection) -> Result<[String; 4]> {
-    // MySQL 8.4 knows only the first form, which MariaDB and MySQL 8.0 reject.
-    let mut rows = match connection.query_rows::<4>("SHOW BINARY LOG STATUS").await {
-        Err(error) if error.code() == SqlState::SYNTAX_ERROR => {
-            connection.query_rows::<4>("SHOW MASTER STATUS").await?
+    let has_same_sum = sum_checksums(tables.iter().flatten()) == position.columns;
+    let verify = |table: Result<Captured>| {
+        let (table, changed) = (table?, "the definition of a column has changed");
+        let checksum = table.compute_checksum();
+        match position.tables.as_ref().map(|stored| stored.iter().find(|(stored, _)| *stored == checksum)) {
+            Some(Some((_, character_set))) => Ok(Captured { character_set: character_set.clone(), ..table }),
+            None if has_same_sum => Ok(table),
+            _ => Err(report_change(&table.known.name, changed)),
         }
-        other => other?,
     };
-    Ok(rows.pop().unwrap_or_default())
+    Ok(tables.into_iter().map(verify).collect())
 }
 
-/// Refuses a database that the log omits, since its tables would never change.
-async fn check_logged(connection: &mut Connection, database: &str) -> Result<()> {
-    let [_, _, included, excluded] = read_log_status(connection).await?;
-    let is_in = |list: &str| list.split(',').any(|name| name == database);
-    let is_logged = if included.is_empty() { !is_in(&excluded) } else { is_in(&included) };
-    if is_logged {
-        return Ok(());
-    }
-    Err(refuse_log(&format!("It omits database \"{database}\"; change binlog_do_db or binlog_ignore_db.")))
-}
-
-/// Starts a transaction, and returns the position of its snapshot.
-async fn start_snapshot(connection: &mut Connection, settings: &Settings, tables: &[RemoteTable]) -> Result<Position> {
-    const START: &str = "START TRANSACTION WITH CONSISTENT SNAPSHOT";
-    let [file, offset] = if settings.is_mariadb() {
-        connection.query(START).await?;
-        let status = connection.query_rows::<2>("SHOW STATUS LIKE 'binlog_snapshot_%'").await?;
-        let find =
-            |suffix: &str| status.iter().find(|[name, _]| name.ends_with(suffix)).map(|[_, value]| value.clone());
-        [find("file").unwrap_or_default(), find("position").unwrap_or_default()]
-    } else {
-        // MySQL does not report a snapshot's position, so writers of the tables wait while both are taken.
-        let mut locker = connection.open_another().await?;
-        let locks: Vec<String> = tables.iter().map(|table| format!("{} READ", quote_table(&table.name))).collect();
-        locker.query("SET lock_wait_timeout = 5").await?;
-        locker.query(&format!("LOCK TABLES {}", locks.join(", "))).await?;
-        // While the lock is held, no change of these tables can commit between the snapshot and the position.
-        connection.query(START).await?;
-        let [file, offset, ..] = read_log_status(&mut locker).await?;
-        // Dropping `locker` closes its connection, which releases the lock.
-        [file, offset]
-    };
-    // Reading a table takes its metadata lock, which blocks ALTER TABLE until the copy ends.
-    for table in tables {
-        connection.query(&format!("SELECT 1 FROM {} LIMIT 1", quote_table(&table.name))).await?;
-    }
-    let offset = offset.parse().map_err(|_| report_bad_response("the position of the binary log is invalid"))?;
-    Ok(Position { file, offset, created: None, server_id: settings.get("server_id").to_string(), columns: 0 })
-}
-
-impl TableCopy {
-    /// Returns None after the last table.
-    async fn read(&mut self, tables: &[Captured]) -> Result<Option<Event>> {
-        while let Some(Captured { known, .. }) = tables.get(self.table) {
-            let Some(rows) = &mut self.rows else {
-                let statement =
-                    Statement::prepare(&mut self.connection, &write_select(&known.name, &known.columns)).await?;
-                self.rows = Some(Rows::start(&mut self.connection, &statement, &known.columns).await?);
-                continue;
-            };
-            if let Some(chunk) = rows.read_chunk(&mut self.connection).await? {
-                return Ok(Some(Event::Copy { table: self.table, chunk }));
+async fn create_follower(
+    connection: &mut Connection,
+    settings: &Settings,
+    spec: &CaptureSpec,
+    mut position: Position,
+) -> Result<Follower> {
+    let tracker = Tracker::start(connection, settings, &mut position).await?;
+    let wanted = spec.tables.iter().map(|name| Ok((find_schema(connection, name)?, name.name.clone())));
+    let wanted = wanted.collect::<Result<_>>()?;
+    let (context, server) = (connection.context.clone(), connection.server.clone());
+    let reservations = [context.memory.open_reservation(), context.memory.open_reservation()];
+    let variable = if settings.is_mariadb() { "server_id" } else { "server_uuid" };
+    let identity = settings.get(variable).to_string();
+    let connect: Connect = Box::new(move || {
+        let (context, server, identity) = (context.clone(), server.clone(), identity.clone());
+        Box::pin(async move {
+            let mut connection = Connection::open(&context, &server).await?;
+            if connection.query_value(&format!("SELECT @@global.{variable}")).await? != identity {
+                return Err(report_lost_connection("its address now leads to another server"));
             }
-            (self.table, self.rows) = (self.table + 1, None);
-        }
-        Ok(None)
-    }
+            Ok(connection)
+        })
+    });
+    Ok(Follower::new(connect, reservations, settings, spec, wanted, position, tracker))
 }
 
 #[async_trait]
 impl Capture for LogCapture {
     async fn read(&mut self, wait: Duration) -> Result<Vec<Event>> {
-        debug_assert!(self.copy.is_some() || self.pending.is_empty(), "pending events are delivered with the copy");
         let Some(copy) = &mut self.copy else { return self.follower.read(wait).await };
-        let mut events = std::mem::take(&mut self.pending);
-        if let Some(event) = copy.read(&self.follower.tables).await? {
-            events.push(event);
-        } else {
-            // Closes the snapshot's connection. The follower has not read yet, so its position is the snapshot's.
-            self.copy = None;
-            events.push(self.follower.position.to_commit(None));
+        if let Some(event) = copy.read().await? {
+            return Ok(vec![event]);
         }
-        Ok(events)
+        // Closes the snapshot's connection. The follower has not read yet.
+        self.copy = None;
+        Ok(vec![self.follower.position.to_commit(None)])
     }
 
     /// The server removes its logs by age, whatever has been read.
@@ -292,5 +272,39 @@ impl Capture for LogCapture {
 
     fn count_held_bytes(&self) -> Option<u64> {
         None
+    }
+
+    async fn attach(&mut self, number: usize, known: &RemoteTable) -> Result<()> {
+        let mut connection = (self.follower.connect)().await?;
+        for statement in START_ATTACHING {
+            connection.query(statement).await?;
+        }
+        let read = async {
+            // While the definition is held, no statement that changes it can be logged.
+            hold_definition(&mut connection, &known.name).await?;
+            Captured::read(&mut connection, known, true).await
+        };
+        let error = match read.await {
+            Ok(table) => {
+                let end = read_log_end(&mut connection).await?;
+                self.follower.fence = Some(end.clone());
+                return self.follower.add_table(&mut connection, number, Captured { start: Some(end), ..table }).await;
+            }
+            Err(error) if error.code() == SqlState::LOCK_NOT_AVAILABLE => report_change(&known.name, "it is locked"),
+            Err(error) => blame_table(&known.name, error)?,
+        };
+        self.follower.push_detach(number, error, false);
+        self.follower.announce_position();
+        Ok(())
+    }
+
+    fn detach(&mut self, number: usize) {
+        self.follower.remove_table(number);
+    }
+
+    async fn set_fence(&mut self) -> Result<()> {
+        let mut connection = (self.follower.connect)().await?;
+        self.follower.fence = Some(read_log_end(&mut connection).await?);
+        Ok(())
     }
 }

@@ -11,13 +11,19 @@ use crate::select::quote_text;
 use crate::tokens::{Token, split_tokens};
 use crate::values::{choose_bit_type, choose_integer_type};
 
+#[derive(Default)]
 pub(crate) struct Table {
     pub(crate) schema: String,
     pub(crate) name: String,
     pub(crate) columns: Vec<Column>,
+    /// The default for new columns. This field and those below are read only for change capture.
+    pub(crate) character_set: String,
+    pub(crate) is_partitioned: bool,
+    pub(crate) has_generated_columns: bool,
 }
 
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent attributes")]
 pub(crate) struct Column {
     pub(crate) name: String,
     /// Such as `int`.
@@ -29,6 +35,8 @@ pub(crate) struct Column {
     pub(crate) is_key: bool,
     pub(crate) is_nullable: bool,
     pub(crate) is_unsigned: bool,
+    /// Whether it has `AUTO_INCREMENT`.
+    pub(crate) is_counter: bool,
     /// The members of an enum or a set.
     pub(crate) labels: Vec<String>,
     pub(crate) ty: SqlType,
@@ -57,6 +65,7 @@ impl Column {
             labels: labels.collect(),
             is_key: key == "PRI",
             is_nullable: nullable == "YES",
+            is_counter: false,
             name,
             type_name,
             full_type,
@@ -81,16 +90,17 @@ pub(crate) async fn read_tables(
         _ => String::new(),
     };
     let query = format!(
-        "SELECT table_name, column_name, data_type, column_type, character_set_name, column_key, is_nullable \
+        "SELECT table_name, extra, column_name, data_type, column_type, character_set_name, column_key, is_nullable \
          FROM information_schema.columns WHERE table_schema = {} {filter} ORDER BY ordinal_position",
         quote_text(schema)
     );
     let mut tables = BTreeMap::<String, Vec<Column>>::new();
-    for [table, definition @ ..] in connection.query_rows::<7>(&query).await? {
+    for [table, extra, definition @ ..] in connection.query_rows::<8>(&query).await? {
         if only.is_some_and(|only| !only.contains(&table)) {
             continue;
         }
-        tables.entry(table).or_default().push(Column::parse(definition));
+        let column = Column { is_counter: extra.contains("auto_increment"), ..Column::parse(definition) };
+        tables.entry(table).or_default().push(column);
     }
     if tables.is_empty() {
         let query = format!("SELECT 1 FROM information_schema.schemata WHERE schema_name = {}", quote_text(schema));
@@ -99,7 +109,8 @@ pub(crate) async fn read_tables(
             return Err(Error::new(SqlState::INVALID_SCHEMA_NAME, message));
         }
     }
-    Ok(tables.into_iter().map(|(name, columns)| Table { schema: schema.to_string(), name, columns }).collect())
+    let build = |(name, columns)| Table { schema: schema.to_string(), name, columns, ..Table::default() };
+    Ok(tables.into_iter().map(build).collect())
 }
 
 fn choose_type(name: &str, sizes: &[u16], is_unsigned: bool) -> SqlType {

@@ -143,10 +143,6 @@ impl Connection {
         finished.map_err(|_| report_unreachable(&server.host, server.port, "the login timed out"))?
     }
 
-    pub(crate) async fn open_another(&self) -> Result<Connection> {
-        Connection::open(&self.context, &self.server).await
-    }
-
     pub(crate) async fn send(&mut self, command: u8, body: &[u8]) -> Result<()> {
         self.wire.sequence = 0;
         self.wire.write_packet(&[&[command], body].concat()).await

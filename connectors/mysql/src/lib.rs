@@ -18,7 +18,9 @@ mod values;
 
 use async_trait::async_trait;
 use sightline_connectors::Context;
-use sightline_connectors::database::{Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteTable, Scan, Wrapper};
+use sightline_connectors::database::{
+    Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteTable, Scan, Surveyed, Wrapper,
+};
 use sightline_connectors::network::tls::{SSLMODE, SSLROOTCERT};
 use sightline_connectors::options::{OptionSpec, Options};
 use sightline_types::error::{Error, Result, SqlState};
@@ -117,6 +119,10 @@ impl Wrapper for Mysql {
         capture::list_tables(&mut connect(context, server).await?, spec).await
     }
 
+    async fn survey_captured(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<Vec<Surveyed>> {
+        capture::survey_tables(&mut connect(context, server).await?, spec).await
+    }
+
     async fn start_capture(
         &self,
         context: &Context,
@@ -126,7 +132,17 @@ impl Wrapper for Mysql {
         position: Option<&str>,
     ) -> Result<Box<dyn Capture>> {
         let connection = connect(context, server).await?;
-        Ok(Box::new(capture::LogCapture::start(connection, &spec.slot, tables, position).await?))
+        Ok(Box::new(capture::LogCapture::start(connection, spec, tables, position).await?))
+    }
+
+    async fn copy_table(
+        &self,
+        context: &Context,
+        server: &Options,
+        _spec: &CaptureSpec,
+        table: &RemoteTable,
+    ) -> Result<Chunks> {
+        capture::copy_table(connect(context, server).await?, table).await
     }
 
     /// The server stores nothing for a reader of its log.

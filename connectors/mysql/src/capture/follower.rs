@@ -14,44 +14,46 @@
 //! before the `Commit`. After an error the follower is dropped, and the next one reads the unfinished transaction from
 //! its start.
 //!
-//! It does not guess. Where the log lacks changes or may have some that did not commit (writes logged as statements,
-//! partial rows, XA, a rollback), it fails. Only a value that cannot be converted rejects just its row.
+//! It does not guess. Where the log lacks changes of a table or may have some that did not commit (writes logged as
+//! statements, partial rows, XA, a rollback), it detaches that table. A value that cannot be converted rejects just its
+//! row.
 
+mod changes;
+mod queries;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use sightline_connectors::chunk::{CHUNK_BYTES, CHUNK_ROWS};
-use sightline_connectors::database::{Cell, Event};
-use sightline_connectors::failure::{POSITION_LOST, is_row_error, report_bad_response, report_lost_connection};
+use sightline_connectors::database::{CaptureSpec, Event};
+use sightline_connectors::failure::{POSITION_LOST, report_bad_response, report_lost_connection};
 use sightline_connectors::memory::Reservation;
 use sightline_types::error::{Error, Result};
 use tokio::time::Instant;
 
-use super::image::{Format, read_formats};
-use super::statements::{Effect, NewColumn, Target, classify};
-use super::tables::{Captured, compute_checksum, read_capturable, report_change};
-use super::{Position, Settings, refuse_log};
+use super::Settings;
+use super::codes::Codes;
+use super::compression::{HEADER_BYTES, Payload};
+use super::failover::Tracker;
+use super::gtid::Gtid;
+use super::image::Format;
+use super::position::{Point, Position};
+use super::statements::Target;
+use super::tables::{Captured, report_change, sum_checksums};
 use crate::connection::Connection;
-use crate::reader::{Reader, is_bit_set};
-use crate::select::quote_table;
-use crate::tokens::{Token, split_tokens_in_mode};
+use crate::reader::Reader;
 
 const COM_BINLOG_DUMP: u8 = 0x12;
-/// Asks for checksums, a heartbeat every 5 seconds, and MariaDB's own events.
+/// Asks for checksums, a heartbeat every 5 seconds, and MariaDB's own events. The receiver may read nothing for
+/// as long as it copies a table, so the server waits a week for it.
 const REPLICA_SETTINGS: &str = "SET @master_binlog_checksum = @@global.binlog_checksum, \
     @source_binlog_checksum = @@global.binlog_checksum, @master_heartbeat_period = 5000000000, \
-    @source_heartbeat_period = 5000000000, @mariadb_slave_capability = 4";
+    @source_heartbeat_period = 5000000000, @mariadb_slave_capability = 4, net_write_timeout = 604800";
 const SILENCE_MAX: Duration = Duration::from_secs(60);
-/// Tokens take many times the memory of their text. Only a statement that writes rows is longer, and its table comes
-/// first.
-const STATEMENT_BYTES_MAX: usize = 1 << 20;
-const HEADER_BYTES: usize = 19;
-/// A bit of `sql_mode`.
-const NO_BACKSLASH_ESCAPES: u64 = 1 << 20;
 
 const QUERY: u8 = 2;
 const ROTATE: u8 = 4;
@@ -63,14 +65,23 @@ const WRITE_ROWS_V1: u8 = 23;
 const UPDATE_ROWS_V1: u8 = 24;
 const DELETE_ROWS_V1: u8 = 25;
 const INCIDENT: u8 = 26;
+const HEARTBEAT: u8 = 27;
 const WRITE_ROWS: u8 = 30;
 const UPDATE_ROWS: u8 = 31;
 const DELETE_ROWS: u8 = 32;
+const GTID: u8 = 33;
+const ANONYMOUS_GTID: u8 = 34;
 const XA_PREPARE: u8 = 38;
 const PARTIAL_UPDATE_ROWS: u8 = 39;
 const TRANSACTION_PAYLOAD: u8 = 40;
+const HEARTBEAT_V2: u8 = 41;
+const TAGGED_GTID: u8 = 42;
 const MARIADB_GTID: u8 = 162;
-const MARIADB_COMPRESSED: std::ops::RangeInclusive<u8> = 165..=171;
+const COMPRESSED_QUERY: u8 = 165;
+/// Each is followed by the kinds for updates and deletes.
+const COMPRESSED_ROWS_V1: u8 = 166;
+const COMPRESSED_ROWS: u8 = 169;
+const COMPRESSED_ROWS_LAST: u8 = 171;
 
 /// Opens a connection to the source.
 pub(super) type Connect = Box<dyn Fn() -> BoxFuture<'static, Result<Connection>> + Send + Sync>;
@@ -80,14 +91,52 @@ struct Header {
     /// In seconds since 1970.
     time: u32,
     kind: u8,
-    /// The offset after the event.
+    /// The server that first logged it.
+    server: u32,
+    /// The offset after the event; 0 if it is not in the file.
     end: u32,
 }
 
+impl Header {
+    fn read(mut event: Reader<'_>) -> Result<Header> {
+        let (time, kind) = (event.read_unsigned(4)? as u32, event.read_byte()?);
+        let (server, _length) = (event.read_unsigned(4)? as u32, event.take(4)?);
+        Ok(Header { time, kind, server, end: event.read_unsigned(4)? as u32 })
+    }
+}
+
+/// What is known of the transaction that is being read.
+#[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
+struct Transaction {
+    /// False for a single statement without COMMIT.
+    is_open: bool,
+    /// Whether it was applied from another server's log.
+    is_applied: bool,
+    /// Whether it is one of the two entries for an ALTER TABLE, which may still be rolled back after the first.
+    is_two_phase: bool,
+    /// Whether it has logged a write as a statement.
+    has_statements: bool,
+    xa_id: String,
+    /// The numbers of the followed tables that it has announced, by the log's id.
+    mapped: HashMap<u64, (usize, Vec<Format>)>,
+    /// The numbers of the tables for which it has caused events.
+    changed: BTreeSet<usize>,
+    /// The [hashes](hash_name) of all tables that it has announced.
+    names: BTreeSet<u32>,
+}
+
 pub(super) struct Follower {
-    pub(super) tables: Vec<Captured>,
     pub(super) position: Position,
-    connect: Connect,
+    pub(super) connect: Connect,
+    pub(super) fence: Option<Point>,
+    /// By the receiver's numbers.
+    tables: BTreeMap<usize, Captured>,
+    /// The schemas and names of the subscription's tables, followed or not.
+    wanted: Vec<(String, String)>,
+    keeps_removed_partitions: bool,
+    codes: HashMap<String, Arc<Codes>>,
+    tracker: Tracker,
     replica_id: u32,
     ignores_case: bool,
     /// Opened by the first read.
@@ -95,14 +144,19 @@ pub(super) struct Follower {
     has_checksums: bool,
     /// How long reads have waited since the last packet.
     silence: Duration,
-    /// The captured tables that the current transaction has announced, by the log's id.
-    mapped: HashMap<u64, (usize, Vec<Format>)>,
-    is_in_transaction: bool,
-    /// Whether the current transaction has changed a captured table.
-    has_changes: bool,
+    /// The end of the last event. Unlike the position, it also passes events outside of transactions.
+    reached: Point,
+    transaction: Transaction,
+    /// The rest of a compressed transaction, and the offset after it.
+    payload: Option<(Payload, u32)>,
     events: Vec<Event>,
     event_bytes: usize,
+    /// What compressed events have expanded to in this read.
+    expanded_bytes: usize,
+    /// For `events`.
     reservation: Box<dyn Reservation>,
+    /// For one expanded event.
+    expansion: Box<dyn Reservation>,
     /// An error that is held back until the transactions before it have been returned.
     failure: Option<Error>,
 }
@@ -110,29 +164,98 @@ pub(super) struct Follower {
 impl Follower {
     pub(super) fn new(
         connect: Connect,
-        reservation: Box<dyn Reservation>,
+        [reservation, expansion]: [Box<dyn Reservation>; 2],
         settings: &Settings,
-        slot: &str,
-        tables: Vec<Captured>,
+        spec: &CaptureSpec,
+        wanted: Vec<(String, String)>,
         position: Position,
+        tracker: Tracker,
     ) -> Follower {
         Follower {
-            tables,
+            reached: position.to_point(),
             position,
             connect,
+            fence: None,
+            tables: BTreeMap::new(),
+            wanted,
+            keeps_removed_partitions: spec.keeps_removed_partitions,
+            codes: HashMap::new(),
+            tracker,
             // The server disconnects an earlier reader with the same id. Real replicas usually have small ones.
-            replica_id: crc32fast::hash(slot.as_bytes()) | (1 << 31),
+            replica_id: crc32fast::hash(spec.slot.as_bytes()) | (1 << 31),
             ignores_case: settings.get("lower_case_table_names") != "0",
             connection: None,
             has_checksums: false,
             silence: Duration::ZERO,
-            mapped: HashMap::new(),
-            is_in_transaction: false,
-            has_changes: false,
+            transaction: Transaction::default(),
+            payload: None,
             events: Vec::new(),
             event_bytes: 0,
+            expanded_bytes: 0,
             reservation,
+            expansion,
             failure: None,
+        }
+    }
+
+    pub(super) async fn add_table(
+        &mut self,
+        connection: &mut Connection,
+        number: usize,
+        mut table: Captured,
+    ) -> Result<()> {
+        for (decoder, _) in table.layout.iter_mut().filter(|(decoder, _)| decoder.needs_codes()) {
+            let name = &decoder.column.character_set;
+            if !self.codes.contains_key(name) {
+                self.codes.insert(name.clone(), Arc::new(Codes::read(connection, name).await?));
+            }
+            decoder.codes = self.codes.get(name).cloned();
+        }
+        self.tables.insert(number, table);
+        Ok(())
+    }
+
+    pub(super) fn remove_table(&mut self, number: usize) {
+        self.tables.remove(&number);
+        self.transaction.mapped.retain(|_, (table, _)| *table != number);
+        self.note_tables();
+    }
+
+    pub(super) fn push_detach(&mut self, table: usize, error: Error, has_lost_partition: bool) {
+        self.remove_table(table);
+        self.events.push(Event::Detach { table, error, has_lost_partition });
+    }
+
+    /// Detaches a table so that it is copied again, unless it is detached already.
+    fn refuse_change(&mut self, number: usize, change: &str) {
+        if let Some(table) = self.tables.get(&number) {
+            self.push_detach(number, report_change(&table.known.name, change), false);
+        }
+    }
+
+    /// Does that for the tables that the current transaction has changed.
+    fn refuse_changed(&mut self, change: &str) {
+        for number in std::mem::take(&mut self.transaction.changed) {
+            self.refuse_change(number, change);
+        }
+    }
+
+    fn list_followed(&self) -> impl Iterator<Item = (usize, &Captured)> {
+        self.tables.iter().filter(|(_, table)| table.start.is_none()).map(|(number, table)| (*number, table))
+    }
+
+    /// Records the definitions of the followed tables in the position.
+    pub(super) fn note_tables(&mut self) {
+        let tables = self.list_followed().map(|(_, table)| (table.compute_checksum(), table.character_set.clone()));
+        self.position.tables = Some(tables.collect());
+        self.position.columns = sum_checksums(self.list_followed().map(|(_, table)| table));
+    }
+
+    /// Has the next read return the position, even if the source logs nothing.
+    pub(super) fn announce_position(&mut self) {
+        self.note_tables();
+        if !self.transaction.is_open {
+            self.push_commit(None);
         }
     }
 
@@ -140,8 +263,9 @@ impl Follower {
         if let Some(error) = self.failure.take() {
             return Err(error);
         }
-        self.event_bytes = 0;
+        (self.event_bytes, self.expanded_bytes) = (0, 0);
         self.reservation.resize(0)?;
+        self.expansion.resize(0)?;
         if let Err(error) = Box::pin(self.collect_events(wait)).await {
             // Complete transactions are returned first, so that the stored position gets as close to the error as it
             // can.
@@ -160,7 +284,11 @@ impl Follower {
             None => self.request_log().await?,
         };
         let (deadline, mut log_bytes) = (Instant::now() + wait, 0);
-        while self.events.len() < CHUNK_ROWS && log_bytes < CHUNK_BYTES {
+        while !self.pass_marks() && self.events.len() < CHUNK_ROWS && log_bytes + self.expanded_bytes < CHUNK_BYTES {
+            if self.payload.is_some() {
+                self.apply_payload_event().await?;
+                continue;
+            }
             // Once there is something to return, only packets that have already arrived are read.
             let until = if self.events.is_empty() { deadline } else { Instant::now() };
             let Ok(packet) = tokio::time::timeout_at(until, connection.read_item()).await else { break };
@@ -169,12 +297,35 @@ impl Follower {
             // The first byte is the protocol's OK marker.
             self.apply_event(&packet[1..]).await?;
         }
-        self.silence = if log_bytes == 0 { self.silence + wait } else { Duration::ZERO };
+        self.silence = match log_bytes + self.expanded_bytes {
+            0 if self.events.is_empty() => self.silence + wait,
+            0 => self.silence,
+            _ => Duration::ZERO,
+        };
         if self.silence > SILENCE_MAX {
             return Err(report_lost_connection("the server sends no heartbeats"));
         }
         self.connection = Some(connection);
         Ok(())
+    }
+
+    /// Acts on the points of the log that have been reached. Returns whether the fence is one.
+    fn pass_marks(&mut self) -> bool {
+        if self.transaction.is_open || self.payload.is_some() {
+            return false;
+        }
+        let is_reached = |point: &mut Point| self.reached.has_reached(point);
+        let mut is_moved = self.position.overlap_end.take_if(is_reached).is_some();
+        for table in self.tables.values_mut() {
+            is_moved |= table.start.take_if(is_reached).is_some();
+        }
+        is_moved |= self.tracker.pass(&self.reached, &mut self.position);
+        let is_fenced = self.can_commit() && self.fence.take_if(is_reached).is_some();
+        if is_moved || is_fenced {
+            self.announce_position();
+        }
+        self.events.extend(is_fenced.then_some(Event::Fence));
+        is_fenced
     }
 
     async fn request_log(&self) -> Result<Connection> {
@@ -187,40 +338,82 @@ impl Follower {
     }
 
     async fn apply_event(&mut self, event: &[u8]) -> Result<()> {
-        let (header, mut body) = self.split_event(event)?;
+        let (header, body) = self.split_event(event)?;
+        if !matches!(header.kind, ROTATE | HEARTBEAT | HEARTBEAT_V2) {
+            self.reached.offset = self.reached.offset.max(header.end);
+        }
+        if header.kind == TRANSACTION_PAYLOAD {
+            self.payload = Some((Payload::open(body)?, header.end));
+            return Ok(());
+        }
+        self.apply_body(header, body).await
+    }
+
+    async fn apply_payload_event(&mut self) -> Result<()> {
+        let Some((mut payload, end)) = self.payload.take() else { return Ok(()) };
+        let Some(event) = payload.read_event(self.expansion.as_mut())? else { return Ok(()) };
+        self.payload = Some((payload, end));
+        self.expanded_bytes += event.len();
+        self.apply_body(Header { end, ..Header::read(Reader(&event))? }, Reader(&event[HEADER_BYTES..])).await
+    }
+
+    async fn apply_body(&mut self, header: Header, mut body: Reader<'_>) -> Result<()> {
         match header.kind {
             ROTATE => self.rotate(body),
             FORMAT_DESCRIPTION => self.start_file(header, body),
-            MARIADB_GTID => {
-                // It replaces BEGIN, unless its flags say that a single statement without COMMIT follows.
-                let is_standalone = body.take(13)?[12] & 1 != 0;
-                self.is_in_transaction = !is_standalone;
-                Ok(())
-            }
-            QUERY | EXECUTE_LOAD_QUERY => self.apply_statement(header, body).await,
+            GTID => self.begin(Some(Gtid::read(body)?)),
+            TAGGED_GTID => self.begin(Some(Gtid::read_tagged(body)?)),
+            ANONYMOUS_GTID => self.begin(None),
+            MARIADB_GTID => self.begin_in_mariadb(header, body),
+            QUERY | COMPRESSED_QUERY | EXECUTE_LOAD_QUERY => self.apply_statement(header, body).await,
             TABLE_MAP => self.map_table(body),
-            WRITE_ROWS_V1..=DELETE_ROWS_V1 | WRITE_ROWS..=DELETE_ROWS | PARTIAL_UPDATE_ROWS => {
-                self.read_rows(header.kind, body)
+            kind @ (WRITE_ROWS_V1..=DELETE_ROWS_V1 | WRITE_ROWS..=DELETE_ROWS | PARTIAL_UPDATE_ROWS) => {
+                self.read_rows(kind, body, false)
             }
-            // Its changes are logged now, but a later statement decides whether they commit.
-            XA_PREPARE if self.has_changes => Err(Error::unsupported("an XA transaction changed a captured table")),
-            XID | XA_PREPARE => self.commit(header),
-            INCIDENT => Err(Error::new(POSITION_LOST, "the source reports that its binary log lacks changes")),
-            kind if kind == TRANSACTION_PAYLOAD || MARIADB_COMPRESSED.contains(&kind) => {
-                Err(refuse_log("It has compressed events; turn compression off."))
+            kind @ COMPRESSED_ROWS_V1..COMPRESSED_ROWS => {
+                self.read_rows(kind - COMPRESSED_ROWS_V1 + WRITE_ROWS_V1, body, true)
+            }
+            kind @ COMPRESSED_ROWS..=COMPRESSED_ROWS_LAST => {
+                self.read_rows(kind - COMPRESSED_ROWS + WRITE_ROWS, body, true)
+            }
+            XID => self.commit(header),
+            XA_PREPARE => {
+                // MySQL also logs a commit in one phase as this event.
+                if body.read_byte()? == 0 {
+                    self.prepare_xa();
+                }
+                self.commit(header)
+            }
+            INCIDENT => {
+                for number in Vec::from_iter(self.list_followed().map(|(number, _)| number)) {
+                    self.refuse_change(number, "the source reports that its binary log lacks changes");
+                }
+                self.commit(header)
             }
             _ => Ok(()),
         }
     }
 
+    fn begin(&mut self, gtid: Option<Gtid>) -> Result<()> {
+        self.transaction.is_applied = self.tracker.begin(gtid, &mut self.position)?;
+        Ok(())
+    }
+
+    fn begin_in_mariadb(&mut self, header: Header, mut body: Reader<'_>) -> Result<()> {
+        let (number, domain, flags) = (body.read_unsigned(8)?, body.read_unsigned(4)? as u32, body.read_byte()?);
+        // The event replaces BEGIN, unless a single statement without COMMIT follows.
+        self.transaction.is_open = flags & 1 == 0;
+        // More flags follow the id of a group commit, if there is one. Three are for the phases of ALTER TABLE.
+        let more_flags = body.0.get(if flags & 2 == 0 { 0 } else { 8 });
+        self.transaction.is_two_phase = more_flags.is_some_and(|flags| flags & 0b1110 != 0);
+        self.begin(Some(Gtid::Mariadb { domain, server: header.server, number }))
+    }
+
     /// Verifies and removes the checksum.
     fn split_event<'a>(&self, event: &'a [u8]) -> Result<(Header, Reader<'a>)> {
-        let mut reader = Reader(event);
-        let (time, kind) = (reader.read_unsigned(4)? as u32, reader.read_byte()?);
-        reader.take(8)?;
-        let header = Header { time, kind, end: reader.read_unsigned(4)? as u32 };
+        let header = Header::read(Reader(event))?;
         let verified = event.split_last_chunk::<4>().filter(|(data, sum)| crc32fast::hash(data).to_le_bytes() == **sum);
-        let mut body = Reader(match (kind, verified) {
+        let mut body = Reader(match (header.kind, verified) {
             (FORMAT_DESCRIPTION, _) | (ROTATE, None) => event,
             // A rotation precedes the description that tells whether there are checksums.
             (ROTATE, Some((data, _))) => data,
@@ -237,11 +430,10 @@ impl Follower {
         let file = String::from_utf8_lossy(&body.0[..body.0.len().min(512)]);
         // The rotation that opens a connection names the current file, whose creation time must be kept.
         if file != self.position.file {
-            if self.has_changes {
-                return Err(Error::new(POSITION_LOST, "a file of the binary log ends inside a transaction"));
-            }
+            self.refuse_changed("a file of the binary log ends inside a transaction");
+            self.transaction = Transaction::default();
             self.position = Position { file: file.into_owned(), offset, created: None, ..self.position.clone() };
-            self.is_in_transaction = false;
+            self.reached = self.position.to_point();
         }
         Ok(())
     }
@@ -269,27 +461,29 @@ impl Follower {
             return Err(Error::new(POSITION_LOST, "a file of the binary log is larger than 4 GiB"));
         }
         self.position.offset = header.end;
+        self.tracker.commit(&mut self.position);
         self.push_commit(Some(i64::from(header.time) * 1_000_000));
-        (self.is_in_transaction, self.has_changes) = (false, false);
-        self.mapped.clear();
+        self.transaction = Transaction::default();
         Ok(())
     }
 
-    fn push_commit(&mut self, time: Option<i64>) {
+    fn can_commit(&self) -> bool {
+        self.position.overlap_end.is_none() && self.tracker.is_settled()
+    }
+
+    fn push_commit(&mut self, mut time: Option<i64>) {
+        if !self.can_commit() {
+            return;
+        }
         // Transactions on other tables only move the position, so one `Commit` stands for a run of them.
-        if matches!(self.events.last(), Some(Event::Commit { .. })) {
+        if let Some(Event::Commit { time: earlier, .. }) = self.events.last() {
+            time = time.or(*earlier);
             self.events.pop();
         }
         self.events.push(self.position.to_commit(time));
     }
 
-    fn push_change(&mut self, event: Event) {
-        self.has_changes = true;
-        self.events.push(event);
-    }
-
-    fn get_target(&self, index: usize) -> Target<'_> {
-        let table = &self.tables[index];
+    fn get_target<'a>(&self, table: &'a Captured) -> Target<'a> {
         Target {
             schema: &table.schema,
             name: &table.known.name.name,
@@ -297,180 +491,9 @@ impl Follower {
             has_primary_key: table.has_primary_key,
         }
     }
-
-    async fn apply_statement(&mut self, header: Header, body: Reader<'_>) -> Result<()> {
-        let (database, tokens) = parse_statement(header.kind, body)?;
-        match &tokens[..] {
-            [first, ..] if first.is("BEGIN") => self.is_in_transaction = true,
-            [first, second, ..] if first.is("XA") && second.is("START") => self.is_in_transaction = true,
-            // It is logged if the transaction also changed a table without transactions.
-            [first, ..] if first.is("ROLLBACK") && self.has_changes => {
-                return Err(Error::unsupported("the binary log has changes of a captured table that were rolled back"));
-            }
-            [only] if only.is_any(&["COMMIT", "ROLLBACK"]) => self.is_in_transaction = false,
-            _ => {}
-        }
-        for index in 0..self.tables.len() {
-            match classify(&tokens, &database, self.get_target(index)) {
-                Effect::None => {}
-                Effect::Truncate => self.push_change(Event::Truncate { table: index }),
-                Effect::AddColumns(columns) => self.add_columns(index, &columns).await?,
-                Effect::Write => {
-                    return Err(refuse_log(
-                        "A session logged a statement instead of rows; set binlog_format to 'ROW'.",
-                    ));
-                }
-                Effect::Other(change) => {
-                    return Err(report_change(&quote_table(&self.tables[index].known.name), &change));
-                }
-            }
-        }
-        if self.is_in_transaction { Ok(()) } else { self.commit(header) }
-    }
-
-    async fn add_columns(&mut self, index: usize, columns: &[NewColumn]) -> Result<()> {
-        let name = self.tables[index].known.name.clone();
-        let refuse = |change: &str| report_change(&quote_table(&name), change);
-        // The types come from the catalog, by a second connection since the first is streaming. The catalog may be
-        // ahead of this statement, so the known columns are checked again.
-        let table = read_capturable(&mut (self.connect)().await?, &name).await?;
-        let current = Captured::new(self.tables[index].known.clone(), &table)?;
-        if compute_checksum(&[current]) != compute_checksum(&self.tables[index..=index]) {
-            return Err(refuse("the definition of a column has changed"));
-        }
-        let mut added = Vec::new();
-        for new in columns {
-            let column = table.columns.iter().find(|column| column.name.eq_ignore_ascii_case(&new.name));
-            let column = column.ok_or_else(|| refuse("a column was added, then dropped or renamed"))?;
-            // ADD COLUMN IF NOT EXISTS may name a column that is there already.
-            if !self.tables[index].has_column(&column.name) {
-                let unknown =
-                    || refuse(&format!("the log does not have the values of the new column `{}`", column.name));
-                added.push((column.describe(), new.compute_default(column).ok_or_else(unknown)?));
-            }
-        }
-        if !added.is_empty() {
-            let event = self.tables[index].add_columns(index, &table, added)?;
-            self.push_change(event);
-            self.position.columns = compute_checksum(&self.tables);
-        }
-        Ok(())
-    }
-
-    fn map_table(&mut self, mut body: Reader<'_>) -> Result<()> {
-        let id = body.read_unsigned(6)?;
-        body.take(2)?;
-        let schema = String::from_utf8_lossy(body.read_prefixed(1)?);
-        body.take(1)?;
-        let name = String::from_utf8_lossy(body.read_prefixed(1)?);
-        body.take(1)?;
-        // The number may have stood for a captured table before, and now for another one.
-        self.mapped.remove(&id);
-        let Some(index) = (0..self.tables.len()).find(|index| self.get_target(*index).is(&schema, &name)) else {
-            return Ok(());
-        };
-        let (table, codes) = (&self.tables[index], body.read_string()?);
-        if codes.len() != table.layout.len() {
-            let change = format!("its rows in the log have {} columns instead of {}", codes.len(), table.layout.len());
-            return Err(report_change(&quote_table(&table.known.name), &change));
-        }
-        self.mapped.retain(|_, (table, _)| *table != index);
-        self.mapped.insert(id, (index, read_formats(codes, Reader(body.read_string()?))?));
-        Ok(())
-    }
-
-    fn read_rows(&mut self, kind: u8, mut body: Reader<'_>) -> Result<()> {
-        let Some((index, formats)) = self.mapped.get(&body.read_unsigned(6)?) else { return Ok(()) };
-        if kind == PARTIAL_UPDATE_ROWS {
-            return Err(refuse_log("It has partial JSON updates; set binlog_row_value_options to ''."));
-        }
-        body.take(2)?;
-        if kind >= WRITE_ROWS {
-            // Version 2 of the row events has extra data, whose length counts its own two bytes.
-            let extra = body.read_size(2)?;
-            body.take(extra.saturating_sub(2))?;
-        }
-        let (width, is_update) = (body.read_length()?, matches!(kind, UPDATE_ROWS | UPDATE_ROWS_V1));
-        // An update has one bitmap of columns for the old row, and one for the new.
-        for _ in 0..=usize::from(is_update) {
-            let present = body.take(width.div_ceil(8))?;
-            if width != formats.len() || !(0..width).all(|column| is_bit_set(present, column)) {
-                return Err(refuse_log("A row lacks columns; set binlog_row_image to 'FULL' in all sessions."));
-            }
-        }
-        self.has_changes = true;
-        while !body.0.is_empty() {
-            let remaining = body.0.len();
-            self.events.push(read_change(kind, *index, &self.tables[*index], formats, &mut body)?);
-            self.event_bytes += size_of::<Event>() + width * size_of::<Cell>() + 2 * (remaining - body.0.len());
-            self.reservation.resize(self.event_bytes.next_multiple_of(64 << 10))?;
-        }
-        Ok(())
-    }
 }
 
-/// Returns the session's default database and the statement.
-fn parse_statement(kind: u8, mut body: Reader<'_>) -> Result<(String, Vec<Token>)> {
-    // The thread id and the duration precede this length, and an error code follows it.
-    let database_bytes = usize::from(body.take(11)?[8]);
-    let status_bytes = body.read_size(2)?;
-    body.take(if kind == EXECUTE_LOAD_QUERY { 13 } else { 0 })?;
-    // Both servers begin the status variables with the session's flags (code 0) and its SQL mode (code 1).
-    let has_escapes = match body.take(status_bytes)? {
-        [0, _, _, _, _, 1, mode @ ..] => Reader(mode).read_unsigned(8)? & NO_BACKSLASH_ESCAPES == 0,
-        _ => true,
-    };
-    let database = String::from_utf8_lossy(&body.take(database_bytes + 1)?[..database_bytes]).into_owned();
-    let text = String::from_utf8_lossy(&body.0[..body.0.len().min(STATEMENT_BYTES_MAX)]);
-    Ok((database, split_tokens_in_mode(&text, has_escapes)))
-}
-
-fn read_change(
-    kind: u8,
-    table: usize,
-    captured: &Captured,
-    formats: &[Format],
-    body: &mut Reader<'_>,
-) -> Result<Event> {
-    let start = body.0;
-    let key = &captured.known.key;
-    let select_key = |row: &[Cell]| key.iter().map(|index| row[*index].clone()).collect::<Vec<_>>();
-    let (mut old_key, mut row, mut failure) = (None, None, None);
-    if !matches!(kind, WRITE_ROWS | WRITE_ROWS_V1) {
-        // An invalid value in the old row must not block its repair or deletion.
-        old_key = Some(select_key(&read_image(captured, formats, body, |index| key.contains(&index), &mut failure)?));
-    }
-    if !matches!(kind, DELETE_ROWS | DELETE_ROWS_V1) {
-        row = Some(read_image(captured, formats, body, |_| true, &mut failure)?);
-    }
-    Ok(match (failure, row) {
-        (Some(error), _) => Event::Reject { table, raw: start[..start.len() - body.0.len()].to_vec(), error },
-        (None, Some(row)) => Event::Upsert { table, old_key: old_key.filter(|old| *old != select_key(&row)), row },
-        (None, None) => Event::Delete { table, key: old_key.unwrap_or_default() },
-    })
-}
-
-/// Decodes the wanted columns of one row. An invalid value sets `failure`, and the rest of the row is still consumed.
-fn read_image(
-    captured: &Captured,
-    formats: &[Format],
-    body: &mut Reader<'_>,
-    is_wanted: impl Fn(usize) -> bool,
-    failure: &mut Option<Error>,
-) -> Result<Vec<Cell>> {
-    let nulls = body.take(formats.len().div_ceil(8))?;
-    let mut row = vec![Cell::Null; formats.len()];
-    for (column, (format, (decoder, index))) in formats.iter().zip(&captured.layout).enumerate() {
-        if is_bit_set(nulls, column) {
-            continue;
-        }
-        let bytes = format.take_value(body)?;
-        match is_wanted(*index).then(|| decoder.decode(*format, bytes)) {
-            None => {}
-            Some(Ok(text)) => row[*index] = Cell::Text(text),
-            Some(Err(error)) if is_row_error(&error) => *failure = Some(error),
-            Some(Err(error)) => return Err(error),
-        }
-    }
-    Ok(row)
+/// Positions have it, so it must not change. A collision only costs a new copy.
+fn hash_name(schema: &str, name: &str) -> u32 {
+    crc32fast::hash(format!("{schema}.{name}").to_lowercase().as_bytes())
 }

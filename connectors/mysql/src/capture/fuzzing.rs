@@ -5,7 +5,8 @@ use sightline_types::sql_type::SqlType;
 
 use super::image::{Decoder, read_formats};
 use super::json::push_json;
-use super::statements::{Effect, Target, classify};
+use super::shape::Shape;
+use super::statements::{Clause, Effect, Target, classify};
 use crate::catalog::Column;
 use crate::login::{encrypt_rsa, parse_greeting};
 use crate::reader::Reader;
@@ -36,6 +37,7 @@ fn list_columns() -> [Column; 6] {
         is_key: false,
         is_nullable: ty == SqlType::Text,
         is_unsigned: ty == SqlType::Bytea,
+        is_counter: false,
         labels: vec!["a".into(), "b".into()],
         ty,
     })
@@ -60,9 +62,11 @@ fn read_logged_row(mut reader: Reader<'_>) -> Result<()> {
 
 fn classify_statement(text: &str) {
     let target = Target { schema: "shop", name: "t", ignores_case: true, has_primary_key: true };
-    if let Effect::AddColumns(added) = classify(&split_tokens(text), "shop", target) {
-        for column in list_columns() {
-            added.iter().for_each(|new| drop(new.compute_default(&column)));
+    let Effect::Alter(clauses) = classify(&split_tokens(text), "shop", target) else { return };
+    for clause in clauses {
+        if let Clause::Add { new, .. } | Clause::Change { new, .. } = clause {
+            list_columns().iter().for_each(|column| drop(new.compute_default(column)));
+            Shape::parse(&new.definition, "utf8mb4").map(|shape| shape.holds(&shape));
         }
     }
 }

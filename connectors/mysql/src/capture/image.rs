@@ -1,5 +1,7 @@
 //! Decodes the values of the binary log, which are in the storage format and in the column's character set.
 
+use std::sync::Arc;
+
 use encoding_rs::Encoding;
 use sightline_connectors::failure::report_bad_response;
 use sightline_types::civil::civil_from_days;
@@ -7,6 +9,7 @@ use sightline_types::error::{Error, Result};
 use sightline_types::hex::push_hex;
 use sightline_types::sql_type::SqlType;
 
+use super::codes::{ASKED_CHARACTER_SETS, Codes};
 use super::json::push_json;
 use crate::catalog::Column;
 use crate::reader::Reader;
@@ -79,7 +82,9 @@ impl Format {
 /// Converts the values of one column to text.
 pub(super) struct Decoder {
     pub(super) column: Column,
-    encoding: &'static Encoding,
+    /// None if the server has to be asked for `codes`.
+    encoding: Option<&'static Encoding>,
+    pub(super) codes: Option<Arc<Codes>>,
 }
 
 impl Decoder {
@@ -101,9 +106,16 @@ impl Decoder {
             "euckr" => encoding_rs::EUC_KR,
             "cp932" => encoding_rs::SHIFT_JIS,
             "ucs2" | "utf16" => encoding_rs::UTF_16BE,
+            name if ASKED_CHARACTER_SETS.contains(&name) => {
+                return Ok(Decoder { column: column.clone(), encoding: None, codes: None });
+            }
             other => return Err(refuse(format!("character set {other} is not supported"))),
         };
-        Ok(Decoder { column: column.clone(), encoding })
+        Ok(Decoder { column: column.clone(), encoding: Some(encoding), codes: None })
+    }
+
+    pub(super) fn needs_codes(&self) -> bool {
+        self.encoding.is_none()
     }
 
     pub(super) fn decode(&self, format: Format, bytes: &[u8]) -> Result<String> {
@@ -173,7 +185,10 @@ impl Decoder {
                 }
             }
             _ => {
-                let text = self.encoding.decode_without_bom_handling_and_without_replacement(bytes);
+                let text = match self.encoding {
+                    Some(encoding) => encoding.decode_without_bom_handling_and_without_replacement(bytes),
+                    None => self.codes.as_ref().and_then(|codes| codes.decode(bytes)).map(Into::into),
+                };
                 let text = text.ok_or_else(|| report_bad_text(&self.column.character_set))?;
                 if self.column.character_set == "gb18030" {
                     push_gb18030(out, bytes, &text);

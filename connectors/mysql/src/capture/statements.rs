@@ -2,7 +2,7 @@
 //! is a change.
 //!
 //! Even in row format, the log has DDL and TRUNCATE as SQL text, and no row events for what they do to existing rows.
-//! This module matches tokens and does not parse. In doubt it reports a change: that pauses the subscription, whereas a
+//! This module matches tokens and does not parse. In doubt it reports a change: that costs a new copy, whereas a
 //! missed one would let the copy diverge unnoticed.
 
 #[cfg(test)]
@@ -11,6 +11,8 @@ mod tests;
 use sightline_connectors::database::Cell;
 use sightline_types::sql_type::SqlType;
 
+use super::shape::find_character_set;
+use super::writes::{WRITING_WORDS, may_write};
 use crate::catalog::Column;
 use crate::select::{is_decimal, is_iso_time};
 use crate::tokens::Token;
@@ -22,6 +24,8 @@ const CONSTRAINT_WORDS: &[&str] = &["INDEX", "KEY", "UNIQUE", "FULLTEXT", "SPATI
 /// The first words of clauses that change neither columns nor rows.
 const HARMLESS_WORDS: &[&str] =
     &["ALGORITHM", "AUTO_INCREMENT", "COMMENT", "DISABLE", "ENABLE", "FORCE", "LOCK", "ROW_FORMAT", "STATS_PERSISTENT"];
+/// The first words of clauses that set the default character set.
+const CHARACTER_SET_WORDS: &[&str] = &["DEFAULT", "CHARACTER", "CHARSET", "COLLATE"];
 
 #[derive(Clone, Copy)]
 pub(super) struct Target<'a> {
@@ -42,7 +46,7 @@ impl Target<'_> {
     }
 
     /// If the tokens begin with the table's name, returns the rest.
-    fn strip_name<'t>(&self, tokens: &'t [Token], database: &str) -> Option<&'t [Token]> {
+    pub(super) fn strip_name<'t>(&self, tokens: &'t [Token], database: &str) -> Option<&'t [Token]> {
         match tokens {
             [schema, Token::Symbol('.'), name, rest @ ..] => {
                 self.is(schema.get_text()?, name.get_text()?).then_some(rest)
@@ -55,7 +59,7 @@ impl Target<'_> {
         }
     }
 
-    fn is_mentioned(&self, tokens: &[Token], database: &str) -> bool {
+    pub(super) fn is_mentioned(&self, tokens: &[Token], database: &str) -> bool {
         // The rest of a qualified name must not be tried as a table of the default database.
         let continues_name = |index: usize| match &tokens[..=index] {
             [.., Token::Symbol('.'), _] => true,
@@ -76,23 +80,48 @@ impl Target<'_> {
 pub(super) enum Effect {
     None,
     Truncate,
-    AddColumns(Vec<NewColumn>),
+    /// Even without clauses, the table has to be checked again.
+    Alter(Vec<Clause>),
+    /// Rows have left with a partition.
+    RemovePartition {
+        /// Whether rows may also have arrived.
+        is_exchange: bool,
+    },
     /// The statement may have written rows, which the log does not have.
     Write,
     /// A change that capture cannot follow, with its description.
     Other(String),
 }
 
-/// `database` is the default of the session that ran the statement.
-pub(super) fn classify(mut tokens: &[Token], database: &str, target: Target<'_>) -> Effect {
-    // MariaDB's SET STATEMENT … FOR statement.
+/// A part of `ALTER TABLE`. It is optional with `IF EXISTS` or `IF NOT EXISTS`.
+pub(super) enum Clause {
+    Add { new: NewColumn, is_optional: bool },
+    Change { old: String, new: NewColumn },
+    Rename { old: String, new: String },
+    Drop { name: String, is_optional: bool },
+    CharacterSet(String),
+}
+
+/// Removes MariaDB's `SET STATEMENT … FOR`.
+pub(super) fn skip_settings(mut tokens: &[Token]) -> &[Token] {
     while tokens.first().is_some_and(|first| first.is("SET")) {
         tokens = tokens.iter().position(|token| token.is("FOR")).map_or(&[][..], |index| &tokens[index + 1..]);
     }
+    tokens
+}
+
+/// Whether the statement may have created the table, given it its name, or made it fit for capture.
+pub(super) fn may_define(tokens: &[Token], database: &str, target: Target<'_>) -> bool {
+    let Some((verb, rest)) = skip_settings(tokens).split_first() else { return false };
+    verb.is_any(&["CREATE", "RENAME", "ALTER"]) && target.is_mentioned(rest, database)
+}
+
+/// `database` is the default of the session that ran the statement.
+pub(super) fn classify(tokens: &[Token], database: &str, target: Target<'_>) -> Effect {
+    let tokens = skip_settings(tokens);
     let Some((verb, rest)) = tokens.split_first() else { return Effect::None };
-    if verb.is_any(&["INSERT", "REPLACE", "UPDATE", "DELETE", "LOAD", "WITH"]) {
-        // Any mention counts, since tokens do not tell a table that is written from one that is only read.
-        return if target.is_mentioned(rest, database) { Effect::Write } else { Effect::None };
+    if verb.is_any(WRITING_WORDS) {
+        return if may_write(tokens, database, target) { Effect::Write } else { Effect::None };
     }
     if verb.is("TRUNCATE") {
         return target.strip_name(skip_words(rest, &["TABLE"]), database).map_or(Effect::None, |_| Effect::Truncate);
@@ -155,12 +184,26 @@ fn changes_storage(options: &[Token]) -> bool {
     false
 }
 
-fn skip_words<'t>(tokens: &'t [Token], words: &[&str]) -> &'t [Token] {
+/// Removes the parentheses, with their content, whose first token is accepted.
+pub(super) fn remove_groups(tokens: &[Token], is_removed: impl Fn(&Token) -> bool) -> Vec<Token> {
+    let (mut depth, mut rest) = (0_usize, Vec::new());
+    for (index, token) in tokens.iter().enumerate() {
+        match token {
+            Token::Symbol('(') if depth > 0 || tokens.get(index + 1).is_some_and(&is_removed) => depth += 1,
+            Token::Symbol(')') if depth > 0 => depth -= 1,
+            _ if depth == 0 => rest.push(token.clone()),
+            _ => {}
+        }
+    }
+    rest
+}
+
+pub(super) fn skip_words<'t>(tokens: &'t [Token], words: &[&str]) -> &'t [Token] {
     &tokens[tokens.iter().take_while(|token| token.is_any(words)).count()..]
 }
 
 /// Splits at the commas outside parentheses.
-fn split_list(tokens: &[Token]) -> Vec<&[Token]> {
+pub(super) fn split_list(tokens: &[Token]) -> Vec<&[Token]> {
     let mut depth = 0;
     let is_separator = |token: &Token| {
         depth += i32::from(*token == Token::Symbol('(')) - i32::from(*token == Token::Symbol(')'));
@@ -170,7 +213,7 @@ fn split_list(tokens: &[Token]) -> Vec<&[Token]> {
 }
 
 fn classify_clauses(tokens: &[Token], target: Target<'_>) -> Effect {
-    let mut added = Vec::new();
+    let mut clauses = Vec::new();
     for clause in split_list(tokens) {
         let changes_key = match clause {
             [verb, object, name @ ..] if verb.is("DROP") && object.is_any(&["INDEX", "KEY", "CONSTRAINT"]) => {
@@ -182,41 +225,68 @@ fn classify_clauses(tokens: &[Token], target: Target<'_>) -> Effect {
             let words: Vec<&str> = clause.iter().take(3).filter_map(Token::get_text).collect();
             Effect::Other(format!("ALTER TABLE … {}", words.join(" ")))
         };
+        let adds_named = |earlier: &Clause| matches!(earlier, Clause::Add { new, .. } if new.is_named_in(clause));
         match clause {
             [] => {}
             _ if changes_key => return refuse(),
             // Existing rows would get this default instead of the one in ADD.
-            [verb, ..] if verb.is("ALTER") && added.iter().any(|new: &NewColumn| new.is_named_in(clause)) => {
-                return refuse();
-            }
+            [verb, ..] if verb.is("ALTER") && clauses.iter().any(adds_named) => return refuse(),
             [verb, ..] if verb.is("ALTER") => {}
-            [verb, ..] if verb.is_any(HARMLESS_WORDS) && !changes_storage(clause) => {}
-            [verb, .., engine] if verb.is("ENGINE") && engine.is("InnoDB") => {}
+            [verb, ..]
+                if (verb.is_any(HARMLESS_WORDS) || verb.is_any(CHARACTER_SET_WORDS) || verb.is("ENGINE"))
+                    && !changes_storage(clause) =>
+            {
+                clauses.extend(find_character_set(clause).map(Clause::CharacterSet));
+            }
+            [verb, object, ..] if verb.is_any(&["DROP", "TRUNCATE", "CONVERT"]) && object.is("PARTITION") => {
+                return Effect::RemovePartition { is_exchange: false };
+            }
+            [verb, ..] if verb.is("EXCHANGE") => return Effect::RemovePartition { is_exchange: true },
             [verb, object, ..] if verb.is_any(&["ADD", "DROP", "RENAME"]) && object.is_any(CONSTRAINT_WORDS) => {}
             // The server deletes the rows whose values the new lists omit.
-            [verb, ..] if verb.is("REORGANIZE") && clause.iter().any(|token| token.is("IN")) => return refuse(),
-            [verb, object, ..] if verb.is_any(&["ADD", "REORGANIZE"]) && object.is("PARTITION") => {}
-            [verb, rest @ ..] if verb.is("ADD") => {
-                let definitions = match skip_words(rest, &["COLUMN", "IF", "NOT", "EXISTS"]) {
-                    [Token::Symbol('('), list @ .., Token::Symbol(')')] => split_list(list),
-                    definition => vec![definition],
-                };
-                for definition in definitions {
-                    let Some(name) = definition.first().and_then(Token::get_text) else { return refuse() };
-                    added.push(NewColumn { name: name.to_string(), definition: definition[1..].to_vec() });
-                }
+            [verb, ..] if verb.is("REORGANIZE") && clause.iter().any(|token| token.is("IN")) => {
+                return Effect::RemovePartition { is_exchange: false };
             }
-            _ => return refuse(),
+            [verb, object, ..] if verb.is_any(&["ADD", "REORGANIZE"]) && object.is("PARTITION") => {}
+            _ => match parse_column_clause(clause) {
+                Some(parsed) => clauses.extend(parsed),
+                None => return refuse(),
+            },
         }
     }
-    // `AddColumns`, even without columns, makes the follower read the table again and refuse a key that cascades.
+    // The follower reads the table again, and refuses a key that cascades.
     let adds_foreign_key = tokens.iter().any(|token| token.is("REFERENCES"));
-    if added.is_empty() && !adds_foreign_key { Effect::None } else { Effect::AddColumns(added) }
+    if clauses.is_empty() && !adds_foreign_key { Effect::None } else { Effect::Alter(clauses) }
+}
+
+fn parse_column_clause(clause: &[Token]) -> Option<Vec<Clause>> {
+    let (verb, rest) = clause.split_first()?;
+    let (names_column, rest) = (rest.first()?.is("COLUMN"), skip_words(rest, &["COLUMN"]));
+    let (is_optional, rest) = (rest.first()?.is("IF"), skip_words(rest, &["IF", "NOT", "EXISTS"]));
+    let read_name = |token: &Token| token.get_text().map(str::to_string);
+    let define =
+        |tokens: &[Token]| Some(NewColumn { name: read_name(tokens.first()?)?, definition: tokens[1..].to_vec() });
+    let add = |tokens: &[Token]| Some(Clause::Add { new: define(tokens)?, is_optional });
+    Some(vec![match rest {
+        [Token::Symbol('('), list @ .., Token::Symbol(')')] if verb.is("ADD") => {
+            return split_list(list).into_iter().map(add).collect();
+        }
+        _ if verb.is("ADD") => add(rest)?,
+        [old, ..] if verb.is("MODIFY") => Clause::Change { old: read_name(old)?, new: define(rest)? },
+        [old, new @ ..] if verb.is("CHANGE") => Clause::Change { old: read_name(old)?, new: define(new)? },
+        [old, _, new] if verb.is("RENAME") && names_column => {
+            Clause::Rename { old: read_name(old)?, new: read_name(new)? }
+        }
+        [name, rest @ ..] if verb.is("DROP") && skip_words(rest, &["RESTRICT", "CASCADE"]).is_empty() => {
+            Clause::Drop { name: read_name(name)?, is_optional }
+        }
+        _ => return None,
+    }])
 }
 
 pub(super) struct NewColumn {
     pub(super) name: String,
-    definition: Vec<Token>,
+    pub(super) definition: Vec<Token>,
 }
 
 impl NewColumn {

@@ -6,13 +6,16 @@
 use std::collections::{BTreeMap, HashMap};
 
 use futures::FutureExt;
-use sightline_connectors::database::{Cell, Event};
+use sightline_connectors::database::{CaptureSpec, Cell, Event};
 use sightline_connectors::memory::Reservation;
 use sightline_types::error::Result;
 
-use super::{Follower, QUERY, parse_statement};
+use super::queries::Query;
+use super::{Follower, QUERY};
+use crate::capture::Settings;
+use crate::capture::failover::Tracker;
+use crate::capture::position::Position;
 use crate::capture::tables::Captured;
-use crate::capture::{Position, Settings};
 use crate::catalog::{Column, Table};
 use crate::reader::Reader;
 
@@ -51,11 +54,16 @@ fn create_follower(columns: &str) -> Follower {
         let [table, definition @ ..] = <[String; 7]>::try_from(fields).unwrap();
         tables.entry(table).or_default().push(Column::parse(definition));
     }
-    let tables = tables.into_iter().map(|(name, columns)| Table { schema: "shop".into(), name, columns });
-    let tables = tables.map(|table| Captured::new(table.describe(), &table).unwrap()).collect();
-    let position = Position { file: String::new(), offset: 4, created: None, server_id: "1".into(), columns: 0 };
+    let build = |(name, columns)| Table { schema: "shop".into(), name, columns, ..Table::default() };
+    let tables = tables.into_iter().map(build).map(|table| Captured::new(table.describe(), &table).unwrap());
+    let position = Position { offset: 4, ..Position::default() };
     let connect = Box::new(|| panic!("the log adds no columns"));
-    Follower::new(connect, Box::new(Unlimited), &Settings(HashMap::new()), "slot", tables, position)
+    let spec =
+        CaptureSpec { slot: "slot".into(), publications: vec![], keeps_removed_partitions: false, tables: vec![] };
+    let (reservations, settings): ([Box<dyn Reservation>; 2], _) =
+        ([Box::new(Unlimited), Box::new(Unlimited)], Settings(HashMap::new()));
+    let follower = Follower::new(connect, reservations, &settings, &spec, Vec::new(), position, Tracker::default());
+    Follower { tables: tables.enumerate().collect(), ..follower }
 }
 
 fn split_events(log: &[u8]) -> Vec<&[u8]> {
@@ -79,8 +87,8 @@ fn format_row(row: &[Cell]) -> String {
     serde_json::Value::from_iter(row.iter().map(format_cell)).to_string()
 }
 
-fn format_event(event: &Event, tables: &[Captured]) -> String {
-    let name = |table: &usize| &tables[*table].known.name.name;
+fn format_event(event: &Event, tables: &BTreeMap<usize, Captured>) -> String {
+    let name = |table: &usize| &tables[table].known.name.name;
     match event {
         Event::Upsert { table, old_key: None, row } => format!("upsert {} {}", name(table), format_row(row)),
         Event::Upsert { table, old_key: Some(key), row } => {
@@ -129,7 +137,7 @@ fn a_string_can_end_with_a_backslash_if_the_sql_mode_says_so() {
         for event in split_events(recording.log) {
             let (header, body) = follower.split_event(event).unwrap();
             if header.kind == QUERY {
-                statements.push(parse_statement(QUERY, body).unwrap().1);
+                statements.push(Query::parse(QUERY, body, &mut Unlimited).unwrap().tokens);
             }
         }
         let altering = statements.iter().find(|tokens| tokens[0].is("ALTER")).unwrap();
