@@ -85,6 +85,50 @@ class Columns(MigrationTest):
         self.assertEqual(self.db.run("SELECT n, pg_typeof(n) FROM total"), "5000000030|numeric")
         self.assertEqual(self.db.run("SELECT count(DISTINCT copied_at) FROM sys.subscription_tables"), "2")
 
+    def test_a_large_table_gets_a_wider_key_under_policies_and_metrics(self):
+        self.remote.run("INSERT INTO t SELECT n, 'x', n FROM generate_series(3, 70000) n")
+        self.wait_for_copy("SELECT count(*) FROM t")
+        self.db.run("""CREATE ROLE ann IN ROLE pg_read_all_data; ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+            CREATE POLICY few ON t USING (id < 3 AND v <> 'b');
+            CREATE METRICS m ON other JOIN t ON t.id = other.id MEASURES (count(*) AS total)""")
+        self.remote.run("ALTER TABLE t ALTER id TYPE bigint, ALTER v TYPE text; INSERT INTO t VALUES (5000000000)")
+        self.wait_for_copy("SELECT count(*), max(id) FROM t")
+        self.assertEqual(self.db.run("SET ROLE ann; SELECT id, pg_typeof(v) FROM t"), "1|text")
+
+    def test_a_table_that_cannot_be_altered_does_not_stop_a_restart(self):
+        self.db.run("ALTER TABLE t ADD CHECK (n > 0)")
+        self.remote.run("ALTER TABLE t ALTER n TYPE text; UPDATE t SET v = 'c'")
+        self.wait_for_table("paused", reason='(?s)table "t" cannot follow its source.*ALTER COLUMN "n" TYPE text')
+        self.db.run("CREATE TABLE taken AS SELECT 1 AS id")
+        self.remote.run("CREATE TABLE taken (id int PRIMARY KEY); INSERT INTO taken VALUES (2)")
+        self.db.run("ALTER SUBSCRIPTION s RESTART")
+        self.wait_for_table("paused", "taken", "^42P07")
+        self.wait_for_table("paused", reason="cannot follow its source")
+        self.assert_others_go_on()
+        self.assertEqual(self.db.run("SELECT count(*) FROM t"), "2")
+
+    def test_a_masked_column_that_is_rebuilt_does_not_blame_its_neighbour(self):
+        self.remote.run("ALTER TABLE t ADD note varchar(5); UPDATE t SET n = 3")
+        self.wait_for_copy()
+        self.db.run(f"{CLASSIFY}; PAUSE SUBSCRIPTION s; RESUME SUBSCRIPTION s")
+        self.remote.run("UPDATE t SET n = 4")
+        self.wait_for_copy()
+        self.remote.run("""ALTER TABLE t ADD w varchar(5); UPDATE t SET w = 'z' || v; ALTER TABLE t DROP v;
+            ALTER TABLE t RENAME w TO v; UPDATE t SET n = 5""")
+        self.wait_for_copy("SELECT id, v, n, note FROM t ORDER BY id")
+        self.assertEqual(self.db.run("SET ROLE ann; SELECT count(*) FROM t WHERE v = 'za'"), "0")
+
+    def test_a_rename_does_not_wait_for_the_copy_of_a_table_in_the_same_view(self):
+        self.db.run("CREATE VIEW joined AS SELECT t.n, o.id FROM t, other o WHERE t.id = 1")
+        self.db.run("PAUSE SUBSCRIPTION s")
+        self.remote.run("ALTER TABLE t RENAME n TO m; ALTER TABLE t ALTER m TYPE bigint USING m * 10")
+        with self.hold_copy():
+            self.db.run("RESUME SUBSCRIPTION s")
+            self.wait_until_held()
+            self.remote.run("ALTER TABLE other RENAME id TO key")
+            self.assert_others_go_on()
+        self.wait_for_result("TABLE joined", "10|1")
+
     def test_a_quiet_table_follows_too_and_can_lose_its_columns(self):
         self.db.run("PAUSE SUBSCRIPTION s; ALTER SUBSCRIPTION s SET (dropped_columns = 'drop')")
         self.remote.run("ALTER TABLE t DROP v; ALTER TABLE t RENAME id TO key; ALTER TABLE other ADD w int DEFAULT 1")
@@ -188,6 +232,15 @@ class Tables(MigrationTest):
         self.assertEqual(self.db.run("SELECT to_regclass('old'), to_regclass('shadow')"), "|")
         self.assertEqual(self.db.run("SET ROLE ann; SELECT count(*) FROM t WHERE v = 'a'"), "0")
 
+    def test_a_table_that_is_renamed_to_a_dropped_one_gets_its_copy_unless_it_is_protected(self):
+        self.db.run(f"CREATE VIEW watched AS SELECT id FROM other; {CLASSIFY}")
+        self.remote.run("INSERT INTO other VALUES (9); DROP TABLE other")
+        self.wait_for_table("", "other")
+        self.remote.run("ALTER TABLE t RENAME TO other; UPDATE other SET n = 1")
+        self.wait_for_table("paused", "other", '^2BP01: .*has the rows of protected table "t" now')
+        self.db.run("DROP TABLE t; RESUME SUBSCRIPTION s")
+        self.wait_for_result("TABLE watched ORDER BY id", "1\n2")
+
     def test_partitions_that_are_published_by_themselves_come_and_go(self):
         self.remote.run("CREATE TABLE events (id int PRIMARY KEY) PARTITION BY RANGE (id)")
         for day in (1, 2):
@@ -225,15 +278,46 @@ class Tables(MigrationTest):
             self.wait_for_table("running")
             self.wait_for_copy()
 
+    def test_a_row_that_is_erased_during_a_copy_stays_out(self):
+        with self.hold_copy():
+            self.db.run("ALTER SUBSCRIPTION s RESTART TABLE t")
+            self.wait_until_held()
+            self.db.run("ERASE t KEY (1)")
+        self.wait_for_table("running")
+        self.assertEqual(self.db.run("SELECT id FROM t"), "2")
+
     def test_an_archive_is_not_copied_again_unasked(self):
         self.db.run("PAUSE SUBSCRIPTION s")
         self.remote.run("ALTER PUBLICATION p SET (publish = 'insert, update'); DELETE FROM t")
         self.db.run("RESUME SUBSCRIPTION s")
         self.wait_for_table("paused", reason="would lose the rows that only it has")
         self.assertEqual(self.db.run("SELECT count(*) FROM t"), "2")
+        self.db.run("ALTER SUBSCRIPTION s RESTART TABLE t")
+        self.remote.run("INSERT INTO t VALUES (3)")
+        self.wait_for_copy()
+        self.db.run("PAUSE SUBSCRIPTION s")
+        self.remote.run("DELETE FROM t")
+        self.db.run("RESUME SUBSCRIPTION s")
+        self.remote.run("INSERT INTO t VALUES (4)")
+        self.wait_for_result("SELECT id FROM t ORDER BY id", "3\n4")
+        # It still has such rows after the publication has become complete.
+        self.remote.run("ALTER PUBLICATION p SET (publish = 'insert, update, delete, truncate'); UPDATE t SET n = 1")
+        self.wait_for_table("paused", reason="would lose the rows that only it has")
 
 
-class Consistency(SubscriptionTest):
+class Copies(SubscriptionTest):
+    def test_values_without_a_counterpart_pause_their_table_or_become_null(self):
+        self.subscribe("""CREATE TABLE t (id int PRIMARY KEY, n numeric(10, 2), a int[], i interval);
+            INSERT INTO t VALUES (1, 'NaN', '{{1}}', '1 day'), (2, 2, '[0:0]={1}', '3000000 hours');
+            CREATE TABLE other (id int PRIMARY KEY); INSERT INTO other VALUES (1)""")
+        states = "SELECT remote_table, table_state, left(table_reason, 2) FROM sys.subscription_tables ORDER BY 1"
+        self.assertEqual(self.db.run(states), "other|running|\nt|paused|22")
+        self.assertEqual(self.db.run("SELECT count(*), (SELECT count(*) FROM t) FROM other"), "1|0")
+        self.db.run("ALTER SUBSCRIPTION s SET (invalid_values = 'null'); RESUME SUBSCRIPTION s")
+        self.wait_for_result("TABLE t ORDER BY id", "1|||1 day\n2|2.00||")
+        self.remote.run("UPDATE t SET n = 'NaN', a = '{3}' WHERE id = 2")
+        self.wait_for_result("SELECT * FROM t WHERE id = 2", "2||{3}|")
+
     def test_a_table_is_swapped_in_at_the_position_of_the_others(self):
         self.remote.run(BANK)
         # One snapshot of the rows and the state.

@@ -34,8 +34,8 @@ class Application:
     def list_columns(self, remote, table):
         rows = remote.rows(f"""SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute
             WHERE attrelid = '{table}'::regclass AND attnum > 1 AND NOT attisdropped ORDER BY attnum""")
-        spelled = {"integer": "int", "timestamp with time zone": "timestamptz"}
-        return {name: spelled.get(ty, ty.replace("character varying", "varchar").replace(",", ", ")) for name, ty in rows}
+        short = {"integer": "int", "timestamp with time zone": "timestamptz"}
+        return {name: short.get(ty, ty.replace("character varying", "varchar").replace(",", ", ")) for name, ty in rows}
 
     def choose_write(self, table, columns):
         key, values = self.numbers.randrange(300), [TYPES[ty][0] for ty in columns.values()]

@@ -121,6 +121,18 @@ class SubscriptionTest(ServerTest):
 class Version18(SubscriptionTest):
     source = Postgres18
 
+    def test_a_transaction_timeout_does_not_end_a_copy(self):
+        self.pg.run(f'ALTER DATABASE "{self.tenant}" SET transaction_timeout = 500')
+        self.remote.run("CREATE TABLE t (id int PRIMARY KEY, v text); CREATE PUBLICATION p FOR TABLE t")
+        statements = ["CREATE SUBSCRIPTION s SERVER pg PUBLICATION p", "ALTER SUBSCRIPTION s RESTART TABLE t"]
+        for key, statement in enumerate(statements):
+            # The copy waits for this transaction.
+            self.remote.run(f"BEGIN; INSERT INTO t VALUES ({key})")
+            self.db.run(statement)
+            self.remote.run("SELECT pg_sleep(2); COMMIT")
+            self.wait_until_equal()
+        self.assertEqual(self.db.run("SELECT error FROM sys.load_history WHERE error IS NOT NULL"), "")
+
     def test_generated_columns_are_copied_if_they_are_published(self):
         published = {"listed": "id, g, n", "stored": "id, g, n", "plain": "id, n"}
         for table in published:
@@ -322,7 +334,7 @@ class Subscriptions(SubscriptionTest):
         self.wait_for_pause('^2BP01: protected column "phone" of table "t" may be "note"')
         self.db.run("ALTER TABLE t ALTER note SET (pii = 'phone', class = 'confidential')")
         self.db.run("ALTER SUBSCRIPTION s RESTART")
-        self.wait_for_result("TABLE t", "1|138")
+        self.wait_for_result("SELECT id, note, phone FROM t", "1|138|")
 
     def test_a_protected_table_is_not_copied_bare_under_a_new_name(self):
         self.subscribe_to_masked_phones()

@@ -60,8 +60,8 @@ impl Connection {
         Ok(connection)
     }
 
-    /// As [`open_reader`](Self::open_reader), for the copy of a table.
-    pub(crate) async fn open_copier(context: &Context, server: &Options) -> Result<Connection> {
+    /// As [`open_reader`](Self::open_reader), for what a capture reads beside its stream.
+    pub(crate) async fn open_lookup(context: &Context, server: &Options) -> Result<Connection> {
         let mut connection = Connection::open_reader(context, server).await?;
         connection.query(&format!("SELECT set_config(name, '0', true) {COPY_SETTINGS}")).await?;
         Ok(connection)

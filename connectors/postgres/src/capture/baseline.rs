@@ -108,31 +108,38 @@ impl Baseline {
         Ok(baseline)
     }
 
-    /// Reads it from a position. `entries` are those of the receiver's tables. If an earlier release has stored the position, and any
-    /// table was replaced since, the result has none of them.
+    /// Reads it from a position. `entries` are those of the receiver's tables.
     pub(super) async fn restore(
         connection: &mut Connection,
         spec: &CaptureSpec,
         position: &str,
         entries: &[Option<&Published>],
     ) -> Result<Baseline> {
-        let mut lines = position.lines();
-        let checksum = lines.next().and_then(|line| line.split_once(' ')).map(|(_, checksum)| checksum);
-        let stored = lines.next().and_then(|text| serde_json::from_str::<Baseline>(text).ok());
-        let stored = match stored {
-            Some(stored) if stored.tables.iter().all(|table| table.oid != UNKNOWN) => return Ok(stored),
-            other => other.filter(|stored| stored.tables.len() == entries.len()),
-        };
-        let published = Vec::from_iter(entries.iter().flatten().map(|entry| Published::clone(entry)));
-        let now = Baseline::load(connection, spec, &published).await?;
-        if published.len() < entries.len() || checksum.is_some_and(|sum| sum != now.compute_checksum().to_string()) {
-            return Ok(Baseline::default());
+        if let Some(stored) = Baseline::decode(position).filter(|stored| !stored.has_table(UNKNOWN)) {
+            return Ok(stored);
         }
-        let Some(mut stored) = stored else { return Ok(now) };
+        let published = Vec::from_iter(entries.iter().flatten().map(|entry| Published::clone(entry)));
+        Ok(Baseline::upgrade(position, Baseline::load(connection, spec, &published).await?, entries.len()))
+    }
+
+    fn decode(position: &str) -> Option<Baseline> {
+        serde_json::from_str(position.lines().nth(1)?).ok()
+    }
+
+    /// Gives OIDs to the baseline that an earlier release has stored, if any. Its checksum covers all tables at once, so after a change
+    /// of one the result has none.
+    fn upgrade(position: &str, now: Baseline, table_count: usize) -> Baseline {
+        let checksum = position.lines().next().and_then(|line| line.split_once(' ')).map(|(_, checksum)| checksum);
+        if now.tables.len() < table_count || checksum.is_some_and(|sum| sum != now.compute_checksum().to_string()) {
+            return Baseline::default();
+        }
+        let Some(mut stored) = Baseline::decode(position).filter(|stored| stored.tables.len() == table_count) else {
+            return now;
+        };
         for (table, now) in stored.tables.iter_mut().zip(&now.tables) {
             (table.oid, table.checksum) = (now.oid, now.checksum);
         }
-        Ok(stored)
+        stored
     }
 
     pub(super) fn compute_checksum(&self) -> u32 {
@@ -391,5 +398,31 @@ struct Sample {
 impl Sample {
     fn is_all_new(&self) -> bool {
         self.rows > 0 && self.old_rows == 0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Baseline, TableState};
+
+    const STORED: &str = r#"{"horizon":730,"tables":[
+        {"width":2,"last_number":2,"versions":[725],"labels":{},"memberships":[727],"leaves":[]},
+        {"width":1,"last_number":3,"versions":[726],"labels":{},"memberships":[727],"leaves":[]}]}"#;
+
+    /// Returns each table's OID and width.
+    fn upgrade(position: &str) -> Vec<(u32, usize)> {
+        let tables =
+            [(100, 4), (200, 5)].map(|(oid, checksum)| TableState { oid, checksum, width: 9, ..TableState::default() });
+        let now = Baseline { tables: tables.into(), ..Baseline::default() };
+        Baseline::upgrade(position, now, 2).tables.iter().map(|table| (table.oid, table.width)).collect()
+    }
+
+    #[test]
+    fn positions_of_earlier_releases_are_read() {
+        let stored = STORED.replace('\n', "");
+        assert_eq!(upgrade("0/15059E0"), [(100, 9), (200, 9)]);
+        assert_eq!(upgrade("0/15059E0 9"), [(100, 9), (200, 9)]);
+        assert_eq!(upgrade(&format!("0/15059E0 9\n{stored}")), [(100, 2), (200, 1)]);
+        assert_eq!(upgrade(&format!("0/15059E0 8\n{stored}")), []);
     }
 }

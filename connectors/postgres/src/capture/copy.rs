@@ -22,7 +22,7 @@ pub(crate) async fn copy_table(
     spec: &CaptureSpec,
     table: &RemoteTable,
 ) -> Result<Chunks> {
-    let mut connection = Connection::open_copier(context, server).await?;
+    let mut connection = Connection::open_lookup(context, server).await?;
     wait_for_writers(&mut connection, table).await?;
     // The lock holds the definition, and each later statement has a snapshot that follows any rewrite.
     let published = find_published(&mut connection, spec, &table.name).await?;

@@ -41,7 +41,7 @@ impl SlotCapture {
         let suspects = self.suspects.take().map(|(suspects, _)| suspects).unwrap_or_default();
         let (context, server, spec, tables) = (&self.context, &self.server, &self.spec, &self.tables);
         let lookup = timeout(CONNECT_TIMEOUT, async move {
-            let mut connection = Connection::open_reader(context, server).await?;
+            let mut connection = Connection::open_lookup(context, server).await?;
             connection.query(LOCK_TIMEOUT).await?;
             let mut published = list_published(&mut connection, spec).await?;
             published.retain(|entry| tables.iter().any(|table| table.oid == entry.oid));

@@ -265,7 +265,7 @@ impl SlotCapture {
 
     async fn find_fence(&mut self) -> Result<()> {
         let (context, server) = (&self.context, &self.server);
-        let lookup = async { slot::find_committed_end(&mut Connection::open_reader(context, server).await?).await };
+        let lookup = async { slot::find_committed_end(&mut Connection::open_lookup(context, server).await?).await };
         self.fence = Some(self.stream.keep_alive_during(lookup).await??);
         Ok(())
     }

@@ -48,7 +48,7 @@ impl SlotCapture {
     pub(super) async fn attach_table(&mut self, number: usize, table: &RemoteTable) -> Result<()> {
         let (context, server, spec) = (&self.context, &self.server, &self.spec);
         let lookup = async move {
-            let mut connection = Connection::open_reader(context, server).await?;
+            let mut connection = Connection::open_lookup(context, server).await?;
             let published = find_published(&mut connection, spec, &table.name).await?;
             columns::check_description(table, &published.table)?;
             let baseline = Baseline::load(&mut connection, spec, std::slice::from_ref(&published)).await?;
@@ -91,7 +91,8 @@ impl SlotCapture {
         match self.tables.iter_mut().find(|table| table.oid == oid) {
             Some(table) => {
                 (table.is_bound, self.announced_root) = (false, table.is_partitioned.then_some(oid));
-                self.events.extend((table.known.name != relation.name).then_some(Event::TablesChanged));
+                let old_name = std::mem::replace(&mut table.known.name, relation.name.clone());
+                self.events.extend((old_name != relation.name).then_some(Event::TablesChanged));
             }
             None => match root {
                 Some(root) => self.edit_baseline().mark_used(root, oid),
@@ -143,7 +144,7 @@ impl SlotCapture {
         if !columns::are_same_columns(&table.known.columns, &describe(&self.domains)?) {
             let (context, server, spec) = (&self.context, &self.server, &self.spec);
             let lookup = async move {
-                let mut connection = Connection::open_reader(context, server).await?;
+                let mut connection = Connection::open_lookup(context, server).await?;
                 let published = list_published(&mut connection, spec).await?.into_iter().find(|p| p.oid == table.oid);
                 let published =
                     published.ok_or_else(|| report_schema_change(&table.known.name, "is no longer published"))?;

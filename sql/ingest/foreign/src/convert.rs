@@ -63,6 +63,16 @@ pub fn convert_chunk(chunk: &mut Chunk, schema: &SchemaRef, types: &[SqlType], s
     Ok(Converted { batch, rows, rejects })
 }
 
+/// Returns a column with NULL in place of the values that its type cannot hold.
+///
+/// # Errors
+/// Those that no single value causes.
+pub fn clear_invalid(texts: &StringArray, ty: &SqlType, style: &Style) -> Result<StringArray> {
+    let mut failures = Failures::new();
+    find_failures(texts, "", ty, style, &mut failures)?;
+    Ok(texts.iter().enumerate().map(|(row, text)| text.filter(|_| !failures.contains_key(&row))).collect())
+}
+
 fn convert_column(
     texts: &StringArray,
     rows: impl ExactSizeIterator<Item = usize>,

@@ -11,7 +11,7 @@ use sightline_connectors::failure::is_row_error;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_foreign::convert::{Converted, build_style, convert_chunk};
+use sightline_foreign::convert::{Converted, build_style, clear_invalid, convert_chunk};
 use sightline_lifecycle::erasure::links;
 use sightline_lifecycle::erasure::loads::{ErasedRows, LoadedColumn, hide_error, mark_erased_letters};
 use sightline_lifecycle::runner::{Progress, Task};
@@ -27,6 +27,7 @@ use sightline_types::sql_type::SqlType;
 
 use crate::changes::{Changes, Row};
 use crate::lookup::{Lookup, read_text};
+use crate::options::Options;
 use crate::subscription::{authorize_server, show_remote_name};
 use crate::tables::Subscribed;
 
@@ -49,6 +50,23 @@ pub(crate) struct Loader {
     schema: SchemaRef,
     types: Vec<SqlType>,
     style: Style,
+    /// The columns that get NULL for a value that they cannot hold.
+    lenient: Vec<usize>,
+}
+
+impl Loader {
+    fn convert_chunk(&self, chunk: &mut Chunk) -> Result<Converted> {
+        let undecoded = chunk.rejects.len();
+        let mut converted = convert_chunk(chunk, &self.schema, &self.types, &self.style)?;
+        if converted.rows.is_none() || self.lenient.is_empty() {
+            return Ok(converted);
+        }
+        for at in &self.lenient {
+            chunk.columns[*at] = clear_invalid(&chunk.columns[*at], &self.types[*at], &self.style)?;
+        }
+        chunk.rejects = converted.rejects.drain(..undecoded).collect();
+        convert_chunk(chunk, &self.schema, &self.types, &self.style)
+    }
 }
 
 impl Batch {
@@ -92,7 +110,9 @@ impl Batch {
         let (ctx, columns) = (self.authorize_table(subscribed)?, &subscribed.remote.columns);
         let table = subscribed.find_table(&ctx.snapshot.catalog)?;
         let fields = columns.iter().map(|column| column.ty.field(&column.name, true)).collect::<Vec<_>>();
+        let is_lenient = Options::read(&self.object)?.clears_invalid_values;
         Ok(Loader {
+            lenient: (0..columns.len()).filter(|at| is_lenient && !subscribed.remote.key.contains(at)).collect(),
             writer: TableWriter::new(&ctx, table, subscribed.find_targets(table)?)?,
             table: table.clone(),
             remote_name: show_remote_name(&subscribed.remote.name),
@@ -119,8 +139,7 @@ impl Batch {
         if let Some(erased) = self.find_erased(loader, &chunk.columns).await? {
             chunk = remove_erased(chunk, &erased)?;
         }
-        let Converted { batch, rows, rejects } =
-            convert_chunk(&mut chunk, &loader.schema, &loader.types, &loader.style)?;
+        let Converted { batch, rows, rejects } = loader.convert_chunk(&mut chunk)?;
         let mut rejects = rejects.into_iter().map(|reject| (reject.raw, reject.error)).collect::<Vec<_>>();
         let mut done = 0;
         loop {
@@ -161,8 +180,9 @@ impl Batch {
         let Some(table) = self.object.clauses.data.find_dead_letter_table() else {
             let Some((_, error)) = rejects.into_iter().next() else { return Ok(()) };
             let message = format!("a row of remote table \"{remote_name}\" cannot be stored: {}", error.message());
-            return Err(Error::new(error.code(), message)
-                .hint("Add ON ERROR DEAD LETTER INTO and resume, or correct the row at the source and restart."));
+            return Err(Error::new(error.code(), message).hint(
+                "Add ON ERROR DEAD LETTER INTO and resume, or correct the row at the source and restart the table.",
+            ));
         };
         let position = format!("{remote_name} {}", self.origin);
         let inputs = Vec::from_iter(rejects.iter().map(|(raw, _)| raw.as_slice()));

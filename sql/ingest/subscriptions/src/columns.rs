@@ -103,7 +103,7 @@ impl Subscribed {
         let table = self.find_table(&ctx.snapshot.catalog)?;
         let allowed = authorize(&ctx.identity, Action::ChangeTable(table))?;
         let is_retyped = |column: &RemoteColumn| table.column(&column.name).is_some_and(|local| local.ty != column.ty);
-        let needs_key = !self.has_key(table) || self.list_key().any(is_retyped);
+        let needs_key = !self.has_key(table);
         if needs_key || self.remote.columns.iter().any(is_retyped) {
             session.apply(allowed, vec![Op::Truncate(self.id)])?;
         }

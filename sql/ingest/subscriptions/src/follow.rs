@@ -30,6 +30,8 @@ const GATHER_MIN: Duration = Duration::from_millis(100);
 const GATHER_MAX: Duration = Duration::from_secs(1);
 /// How often the source hears from a subscription that is busy writing.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
+/// A change of columns that takes longer makes a running copy start again.
+const ALTER_WAIT: Duration = Duration::from_secs(3);
 /// A larger transaction gets a batch of its own, and is written while it arrives.
 const OPEN_BYTES_MAX: usize = 4 << 20;
 /// Merged changes are written to the batch at this size.
@@ -76,6 +78,11 @@ pub(crate) fn needs_person(error: &Error) -> bool {
     choose_reaction(error) == Reaction::Pause
         || is_row_error(error)
         || error.code() == SqlState::DEPENDENT_OBJECTS_STILL_EXIST
+}
+
+/// Whether an error of a change to one copy concerns only that. A missing privilege concerns the subscription's owner.
+pub(crate) fn is_confinable(error: &Error) -> bool {
+    needs_person(error) && error.code() != SqlState::INSUFFICIENT_PRIVILEGE
 }
 
 /// Makes the task start again from what it has committed, without reporting anything.
@@ -289,12 +296,23 @@ impl Follower<'_> {
         let mut batch = self.write_merged().await?;
         let (table, session, object) = (&mut self.tables[number], &mut batch.session, &self.task.object);
         self.altered = Some(number);
-        match event {
-            Event::AddColumns { columns, defaults, .. } => {
-                table.add_columns(session, object.def.id, columns, &defaults).await?;
+        let mut change = Box::pin(async move {
+            match event {
+                Event::AddColumns { columns, defaults, .. } => {
+                    table.add_columns(session, object.def.id, columns, &defaults).await
+                }
+                Event::AlterColumns { columns, .. } => table.alter_columns(session, object, columns).await,
+                _ => Err(Error::internal("an event is no change of columns")),
             }
-            Event::AlterColumns { columns, .. } => table.alter_columns(session, object, columns).await?,
-            _ => return Err(Error::internal("an event is no change of columns")),
+        });
+        if let Ok(outcome) = timeout(ALTER_WAIT, &mut change).await {
+            outcome?;
+            drop(change);
+        } else {
+            // It may wait for the transaction of a copy, through a view of both tables, and that waits for the stream.
+            let abandoned = self.recopy.take().map(|recopy| recopy.number);
+            change.await?;
+            abandoned.into_iter().for_each(|number| self.unfollow_table(number));
         }
         (self.batch, self.altered) = (Some(batch), None);
         // It records the numbers of new columns.

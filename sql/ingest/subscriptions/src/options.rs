@@ -12,8 +12,15 @@ const EXCLUDE_OPTION: &str = "exclude";
 const RECOPY_OPTION: &str = "recopy";
 const DROPPED_COLUMNS_OPTION: &str = "dropped_columns";
 const REMOVED_PARTITIONS_OPTION: &str = "removed_partitions";
-pub(crate) const OPTION_NAMES: [&str; 5] =
-    [SCHEMA_OPTION, EXCLUDE_OPTION, RECOPY_OPTION, DROPPED_COLUMNS_OPTION, REMOVED_PARTITIONS_OPTION];
+const INVALID_VALUES_OPTION: &str = "invalid_values";
+pub(crate) const OPTION_NAMES: [&str; 6] = [
+    SCHEMA_OPTION,
+    EXCLUDE_OPTION,
+    RECOPY_OPTION,
+    DROPPED_COLUMNS_OPTION,
+    REMOVED_PARTITIONS_OPTION,
+    INVALID_VALUES_OPTION,
+];
 
 /// How a subscription reacts to the changes of its source.
 pub(crate) struct Options {
@@ -22,6 +29,7 @@ pub(crate) struct Options {
     pub(crate) recopies: bool,
     pub(crate) drops_columns: bool,
     pub(crate) removed_partitions: RemovedPartitions,
+    pub(crate) clears_invalid_values: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,6 +55,7 @@ impl Options {
             recopies: recopies.map_err(|_| refuse_value(RECOPY_OPTION, "be true or false"))?,
             drops_columns: choose_value(object, DROPPED_COLUMNS_OPTION, &[("keep", false), ("drop", true)])?,
             removed_partitions: choose_value(object, REMOVED_PARTITIONS_OPTION, &reactions)?,
+            clears_invalid_values: choose_value(object, INVALID_VALUES_OPTION, &[("reject", false), ("null", true)])?,
         })
     }
 

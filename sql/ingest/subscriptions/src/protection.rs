@@ -3,13 +3,15 @@
 //! Without the numbers that PostgreSQL gives them, a rename looks like a drop and an addition, after which the same values would be
 //! copied to a place without protection.
 
-use sightline_connectors::database::{RemoteColumn, RemoteTable};
+use sightline_connectors::database::{RemoteColumn, RemoteIds, RemoteTable};
 use sightline_context::masking::{ColumnRules, has_masks};
 use sightline_context::protect::policy::RowSecurity;
 use sightline_context::protect::privacy::TablePrivacy;
 use sightline_storage::catalog::{TableDef, TenantCatalog};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::TableId;
 
+use crate::stopped::Released;
 use crate::subscription::show_remote_name;
 use crate::tables::Subscribed;
 
@@ -65,8 +67,8 @@ pub(crate) fn match_column_ids(
 pub(crate) fn find_renames(
     catalog: &TenantCatalog,
     copy: &TableDef,
-    Subscribed { remote: old, dropped, .. }: &Subscribed,
-    Subscribed { remote: new, .. }: &Subscribed,
+    Subscribed { remote: old, ids: old_ids, dropped, .. }: &Subscribed,
+    Subscribed { remote: new, ids: new_ids, .. }: &Subscribed,
 ) -> Result<Renames> {
     let rules = ColumnRules::load(catalog, copy)?.columns;
     let find_rule = |name: &str| copy.column(name).and_then(|c| rules.iter().find(|rule| rule.column == c.id.0));
@@ -75,8 +77,13 @@ pub(crate) fn find_renames(
     // A column that the copy had before the source did was prepared for it, unless it is left from an earlier one.
     let is_bare =
         |column: &&RemoteColumn| is_added(column) || dropped.contains(&column.name) && !is_protected(&column.name);
+    let is_unmoved = |name: &str| {
+        let find_id = |table, ids: &RemoteIds| ids.columns.get(find_position(table, name)?).copied();
+        old_ids.table == new_ids.table && find_id(old, old_ids).is_some_and(|id| find_id(new, new_ids) == Some(id))
+    };
     let is_open = |column: &&RemoteColumn| {
-        is_bare(column) || find_position(old, &column.name).is_some() && !is_protected(&column.name)
+        let name = &column.name;
+        is_bare(column) || find_position(old, name).is_some() && !is_protected(name) && !is_unmoved(name)
     };
     let is_replaced = |(before, now): (&RemoteColumn, &RemoteColumn)| {
         before.name == now.name || is_added(&now) && find_position(new, &before.name).is_none()
@@ -126,7 +133,7 @@ pub(crate) fn check_unprotected(catalog: &TenantCatalog, copy: &TableDef, new: &
 fn report_heir(copy: &TableDef, name: &str, heir: &str) -> Error {
     let message = format!("protected column \"{name}\" of table \"{}\" may be \"{heir}\" at the source now", copy.name);
     Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message).hint(format!(
-        "Give the table a column \"{heir}\" with the protection that it needs, or remove that of \"{name}\". Then resume."
+        "Give the table a column \"{heir}\" with the protection that it needs, or remove that of \"{name}\". Then resume, if the subscription is paused."
     ))
 }
 
@@ -170,4 +177,32 @@ pub(crate) fn check_twin(catalog: &TenantCatalog, old: &Subscribed, new: &Remote
         "Create an empty table \"{}\" with the protection that it needs, or add it to the option exclude.",
         new.name.name
     )))
+}
+
+/// Refuses to fill an unprotected copy from a remote table that has taken the place of its own, and has or had a protected copy.
+///
+/// # Errors
+/// 2BP01.
+pub(crate) fn check_newcomer(
+    catalog: &TenantCatalog,
+    old: &Subscribed,
+    new: &Subscribed,
+    known: &[Subscribed],
+    released: &[Released],
+) -> Result<()> {
+    let copy = old.find_table(catalog)?;
+    if new.ids.table.is_none() || new.ids.table == old.ids.table || is_protected(catalog, copy)? {
+        return Ok(());
+    }
+    let current = known.iter().map(|other| (other.ids.table, other.id));
+    let copies = current.chain(released.iter().map(|other| (other.remote_id, TableId(other.table))));
+    for other in copies.filter(|(id, _)| *id == new.ids.table).filter_map(|(_, table)| catalog.table(table)) {
+        if is_protected(catalog, other)? {
+            let name = show_remote_name(&new.remote.name);
+            let message = format!("remote table \"{name}\" has the rows of protected table \"{}\" now", other.name);
+            return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message)
+                .hint(format!("Protect table \"{}\" too, or remove the protection of the other.", copy.name)));
+        }
+    }
+    Ok(())
 }

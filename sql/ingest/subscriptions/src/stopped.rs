@@ -5,6 +5,8 @@ use sightline_connectors::database::RemoteName;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::ids::TableId;
 
+use crate::tables::Subscribed;
+
 /// A remote table whose changes are skipped. Its copy, if it has one, retains the rows that it had.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Stopped {
@@ -55,13 +57,15 @@ pub(crate) struct Released {
     pub(crate) schema: Option<String>,
     pub(crate) name: String,
     pub(crate) table: u32,
+    pub(crate) remote_id: Option<u32>,
     next_row: u64,
 }
 
 impl Released {
-    pub(crate) fn new(snapshot: &TenantSnapshot, name: &RemoteName, table: TableId) -> Released {
-        let next_row = find_next_row(snapshot, table).unwrap_or_default();
-        Released { schema: name.schema.clone(), name: name.name.clone(), table: table.0, next_row }
+    pub(crate) fn new(snapshot: &TenantSnapshot, old: &Subscribed) -> Released {
+        let RemoteName { schema, name } = old.remote.name.clone();
+        let next_row = find_next_row(snapshot, old.id).unwrap_or_default();
+        Released { schema, name, table: old.id.0, remote_id: old.ids.table, next_row }
     }
 
     /// Whether it was the copy of this table, and has no rows of anybody else.

@@ -108,13 +108,19 @@ struct Survey<'a> {
 impl Survey<'_> {
     async fn update_table(&self, task: &mut Task, old: &Subscribed, options: &Options) -> Result<()> {
         let name = &old.remote.name;
-        let is_stopped = Extra::read(&task.progress).find_stopped(name).is_some();
+        let (mut extra, snapshot) = (Extra::read(&task.progress), task.database.engine.snapshot(task.tenant)?);
+        let is_stopped = extra.find_stopped(name).is_some();
         let has_same_id = |now: &&&Surveyed| old.ids.table.is_some() && now.ids.table == old.ids.table;
-        let is_known = |now: &Surveyed| self.known.iter().any(|other| other.remote.name == now.name);
+        let has_copy = |now: &Surveyed| {
+            self.known.iter().any(|other| other.remote.name == now.name)
+                || extra.released.iter().any(|released| released.can_take(&snapshot, &now.name))
+        };
         // The name comes first: a table that a migration puts in the place of another has that one's readers.
         match (self.tables.iter().find(|now| now.name == *name), self.tables.iter().find(has_same_id)) {
             (Some(_), _) if is_stopped => Ok(()),
-            (Some(now), _) if old.ids.table.is_none() || has_same_id(&now) => complete_ids(task, old, now).await,
+            (Some(now), _) if old.ids.table.is_none() || has_same_id(&now) => {
+                complete_description(task, old, now).await
+            }
             (Some(_), _) => {
                 let message = format!("remote table \"{}\" was replaced by another table", show_remote_name(name));
                 let error = Error::new(SCHEMA_CHANGED, message);
@@ -123,11 +129,11 @@ impl Survey<'_> {
                     false => stop_table(task, name, State::Held, &advise_restart(task, name, error)).await,
                 }
             }
-            (None, Some(now)) if !is_known(now) => rename_table(task, old, &now.name).await,
+            (None, Some(now)) if !has_copy(now) => rename_table(task, old, &now.name).await,
             // The capture detaches it after its last changes.
             (None, None) if !is_stopped && self.is_wanted(old) => Ok(()),
             (None, _) => {
-                let (mut batch, mut extra) = (Batch::begin(task, None).await?, Extra::read(&task.progress));
+                let mut batch = Batch::begin(task, None).await?;
                 release_table(&mut batch.session, &task.object, old, &mut extra)?;
                 let mut progress = extra.write(task.progress.clone());
                 progress.tables_copied_at.remove(&old.id.0);
@@ -147,8 +153,8 @@ impl Survey<'_> {
     }
 }
 
-/// Records the numbers of columns that were added since the last survey, or that an earlier release did not store.
-async fn complete_ids(task: &mut Task, old: &Subscribed, now: &Surveyed) -> Result<()> {
+/// Records the numbers of columns that are new or that an earlier release did not store, and that the copy keeps removed rows.
+async fn complete_description(task: &mut Task, old: &Subscribed, now: &Surveyed) -> Result<()> {
     let has_same_columns = |table: &RemoteTable| {
         table.columns.iter().map(|c| (&c.name, &c.ty)).eq(old.remote.columns.iter().map(|c| (&c.name, &c.ty)))
     };
@@ -157,35 +163,32 @@ async fn complete_ids(task: &mut Task, old: &Subscribed, now: &Surveyed) -> Resu
     if now.table.as_ref().is_ok_and(has_same_columns) && now.ids.columns.starts_with(&ids.columns) {
         ids.columns.clone_from(&now.ids.columns);
     }
-    if ids == old.ids {
+    let new = Subscribed { ids, keeps_rows: old.keeps_rows || now.keeps_removed_rows, ..old.clone() };
+    if new == *old {
         return Ok(());
     }
     let mut batch = Batch::begin(task, None).await?;
-    Subscribed { ids, ..old.clone() }.store(&mut batch.session, task.object.def.id)?;
+    new.store(&mut batch.session, task.object.def.id)?;
     batch.commit(task, task.progress.clone()).await
 }
 
 /// The copy gets the new name too, unless its owner has given it another, or the name is taken.
 async fn rename_table(task: &mut Task, old: &Subscribed, name: &RemoteName) -> Result<()> {
     let (mut batch, mut extra) = (Batch::begin(task, None).await?, Extra::read(&task.progress));
+    let local_name = old.find_table(&batch.session.context()?.snapshot.catalog)?.name.clone();
+    if local_name == old.remote.name.name && local_name != name.name {
+        match old.alter(&mut batch.session, &format!("RENAME TO {}", ident(&name.name))).await {
+            Err(error) if needs_person(&error) => batch = Batch::begin(task, None).await?,
+            outcome => outcome?,
+        }
+    }
     extra.stopped.retain(|stopped| !stopped.is_of(name));
     for stopped in extra.stopped.iter_mut().filter(|stopped| stopped.is_of(&old.remote.name)) {
         (stopped.schema, stopped.name) = (name.schema.clone(), name.name.clone());
     }
     let new = Subscribed { remote: RemoteTable { name: name.clone(), ..old.remote.clone() }, ..old.clone() };
     new.store(&mut batch.session, task.object.def.id)?;
-    batch.commit(task, extra.write(task.progress.clone())).await?;
-
-    let mut batch = Batch::begin(task, None).await?;
-    let local_name = old.find_table(&batch.session.context()?.snapshot.catalog)?.name.clone();
-    if local_name != old.remote.name.name || local_name == name.name {
-        return Ok(());
-    }
-    match new.alter(&mut batch.session, &format!("RENAME TO {}", ident(&name.name))).await {
-        Ok(()) => batch.commit(task, task.progress.clone()).await,
-        Err(error) if needs_person(&error) => Ok(()),
-        Err(error) => Err(error),
-    }
+    batch.commit(task, extra.write(task.progress.clone())).await
 }
 
 async fn add_table(task: &mut Task, known: &[Subscribed], new: &Surveyed) -> Result<()> {

@@ -23,6 +23,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId};
 use sightline_types::sql_type::SqlType;
 
+use crate::follow::is_confinable;
 use crate::options::SCHEMA_OPTION;
 use crate::protection::{check_successor, check_unprotected};
 use crate::stopped::Released;
@@ -43,6 +44,7 @@ struct Mark {
     table_id: Option<u32>,
     column_ids: Vec<i16>,
     dropped: Vec<String>,
+    keeps_rows: bool,
 }
 
 impl Stored for Mark {
@@ -58,11 +60,13 @@ pub(crate) struct Subscribed {
     pub(crate) ids: RemoteIds,
     /// The columns that the source has dropped and the copy has kept.
     pub(crate) dropped: Vec<String>,
+    /// Whether the subscription has omitted removals of rows at some time since the last copy.
+    pub(crate) keeps_rows: bool,
 }
 
 impl Subscribed {
     pub(crate) fn new(id: TableId, remote: RemoteTable, ids: RemoteIds) -> Subscribed {
-        Subscribed { id, remote, ids, dropped: Vec::new() }
+        Subscribed { id, remote, ids, dropped: Vec::new(), keeps_rows: false }
     }
 
     /// The order is stable, since a position may depend on it.
@@ -70,14 +74,16 @@ impl Subscribed {
         let damaged = || Error::new(SqlState::DATA_CORRUPTED, "the description of a subscribed table cannot be read");
         let mut tables = Vec::new();
         for definition in catalog.definitions.list_subject(SUBSCRIBED_KIND, subscription.0) {
-            let Mark { schema, name, columns, key, table_id, column_ids, dropped } = decode_value(&definition.value)?;
+            let Mark { schema, name, columns, key, table_id, column_ids, dropped, keeps_rows } =
+                decode_value(&definition.value)?;
             let columns = columns
                 .into_iter()
                 .map(|(name, ty, is_nullable)| Some(RemoteColumn { name, ty: SqlType::parse(&ty)?, is_nullable }));
             let columns = columns.collect::<Option<_>>().ok_or_else(damaged)?;
             let id = TableId(definition.name.parse().map_err(|_| damaged())?);
             let remote = RemoteTable { name: RemoteName { schema, name }, columns, key };
-            tables.push(Subscribed { id, remote, ids: RemoteIds { table: table_id, columns: column_ids }, dropped });
+            let ids = RemoteIds { table: table_id, columns: column_ids };
+            tables.push(Subscribed { id, remote, ids, dropped, keeps_rows });
         }
         Ok(tables)
     }
@@ -86,8 +92,10 @@ impl Subscribed {
         let (ctx, RemoteTable { name, columns, key }) = (session.context()?, self.remote.clone());
         let allowed = authorize(&ctx.identity, Action::ChangeTable(self.find_table(&ctx.snapshot.catalog)?))?;
         let columns = columns.into_iter().map(|column| (column.name, column.ty.encode(), column.is_nullable)).collect();
-        let (table_id, column_ids, dropped) = (self.ids.table, self.ids.columns.clone(), self.dropped.clone());
-        let mark = Mark { schema: name.schema, name: name.name, columns, key, table_id, column_ids, dropped };
+        let Subscribed { ids: RemoteIds { table: table_id, columns: column_ids }, dropped, keeps_rows, .. } =
+            self.clone();
+        let mark =
+            Mark { schema: name.schema, name: name.name, columns, key, table_id, column_ids, dropped, keeps_rows };
         session
             .apply(allowed, vec![mark.put(&ctx.snapshot.catalog.definitions, subscription.0, &self.id.0.to_string())])
     }
@@ -140,7 +148,17 @@ impl Subscribed {
         let ctx = session.context()?;
         let table = self.find_table(&ctx.snapshot.catalog)?;
         let schema = ident(schema_name(&ctx, table.schema.0).unwrap_or_default());
-        run_statement(session, format!("ALTER TABLE {schema}.{} {action}", ident(&table.name))).await
+        let statement = format!("ALTER TABLE {schema}.{} {action}", ident(&table.name));
+        run_statement(session, statement.clone()).await.map_err(|error| {
+            if !is_confinable(&error) {
+                return error;
+            }
+            let message = format!("table \"{}\" cannot follow its source: {}", table.name, error.message());
+            let cause = error.get_detail().map(|detail| format!("{detail} ")).unwrap_or_default();
+            Error::new(error.code(), message).detail(format!("{cause}The statement was {statement}.")).hint(
+                "Change or drop what is in the way in the copy, such as a check, default, mask, policy or view of the column.",
+            )
+        })
     }
 }
 
@@ -152,12 +170,14 @@ pub(crate) fn note_dependencies(catalog: &TenantCatalog, object: &Object, server
     Ok(ObjectDef { named, ..ObjectDef::clone(&object.def) })
 }
 
-/// Creates and releases tables until each remote table has one. Returns whether anything changed.
+/// Creates and releases tables until each remote table has one. Returns whether anything changed. After an error, `claimed` is
+/// the remote table that could not get one, if that was the cause.
 pub(crate) async fn adapt_tables(
     session: &mut Session,
     object: &Object,
     remote_tables: &[(RemoteTable, RemoteIds)],
     extra: &mut Extra,
+    claimed: &mut Option<RemoteName>,
 ) -> Result<bool> {
     let ctx = session.context()?;
     let known = Subscribed::list(&ctx.snapshot.catalog, object.def.id)?;
@@ -179,7 +199,9 @@ pub(crate) async fn adapt_tables(
             extra.released.retain(|released| released.table != old.id.0);
             Subscribed { remote, ..Subscribed::clone(old) }.store(session, object.def.id)?;
         } else {
+            *claimed = Some(remote.name.clone());
             claim_table(session, object, remote, ids, extra).await?;
+            *claimed = None;
         }
     }
     Ok(!gone.is_empty() || !new.is_empty())
@@ -190,7 +212,7 @@ pub(crate) fn release_table(session: &mut Session, object: &Object, old: &Subscr
     let snapshot = session.context()?.snapshot.clone();
     extra.stopped.retain(|stopped| !stopped.is_of(&old.remote.name));
     extra.released.retain(|released| snapshot.catalog.table(TableId(released.table)).is_some());
-    extra.released.push(Released::new(&snapshot, &old.remote.name, old.id));
+    extra.released.push(Released::new(&snapshot, old));
     extra.released.drain(..extra.released.len().saturating_sub(RELEASED_MAX));
     old.release(session, object.def.id)
 }

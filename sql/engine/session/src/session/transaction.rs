@@ -21,6 +21,7 @@ use sightline_storage::cluster::{CONSTRAINTS_LEVEL, Tenure};
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::Engine;
 use sightline_storage::records::RecordKind;
+use sightline_storage::records::RecordKey;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId, TenantId};
@@ -175,7 +176,11 @@ impl Transaction {
         if done == self.ops.len() {
             return Ok(from);
         }
-        let (overlay, _) = from.with_ops(&list_visible(&self.ops[done..]), self.started_us)?;
+        let is_progress = |op: &Op| matches!(op, Op::PutRecord(r) if r.key == RecordKey::of_progress(r.key.object));
+        let mut ops = list_visible(&self.ops[done..]);
+        // The copy of one table commits with the progress of its subscription, which is newer than its snapshot.
+        ops.retain(|op| !(self.applies_subscription && is_progress(op)));
+        let (overlay, _) = from.with_ops(&ops, self.started_us)?;
         if std::mem::take(&mut self.ddl.is_untraced) {
             self.footprint.extend(list_claims(&from.catalog, &overlay.catalog));
         }

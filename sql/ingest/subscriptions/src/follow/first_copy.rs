@@ -1,11 +1,12 @@
 //! Copies all tables in one snapshot and one commit, for a new subscription and after RESTART.
 
-use sightline_connectors::database::{Capture, Event, RemoteIds, RemoteTable};
-use sightline_connectors::failure::report_bad_response;
+use sightline_connectors::chunk::Chunk;
+use sightline_connectors::database::{Capture, Event, RemoteIds, RemoteName, RemoteTable};
+use sightline_connectors::failure::{is_row_error, report_bad_response};
 use sightline_lifecycle::runner::describe_error;
 use sightline_types::error::{Error, Result};
 
-use super::{Follower, READ_WAIT};
+use super::{Follower, READ_WAIT, is_confinable};
 use crate::batch::{Batch, Loader};
 use crate::stopped::State;
 use crate::subscription::{Extra, list_remote_tables};
@@ -14,68 +15,148 @@ use crate::tables::{Subscribed, adapt_tables};
 
 type Started = (Box<dyn Capture>, Vec<Event>);
 
+struct FirstCopy {
+    batch: Batch,
+    /// By table. One that had rows cannot be left out, since the batch has already removed them.
+    had_rows: Vec<bool>,
+    /// The table that is being loaded, and its rows so far.
+    current: Option<(usize, Loader, u64)>,
+    /// The tables that are left out, each for a bad row.
+    failures: Vec<(usize, Error)>,
+}
+
+impl FirstCopy {
+    async fn load_chunk(&mut self, tables: &[Subscribed], table: usize, chunk: Chunk) -> Result<()> {
+        if self.current.as_ref().is_some_and(|(current, ..)| *current != table) {
+            self.finish_table().await?;
+        }
+        if self.failures.iter().any(|(failed, _)| *failed == table) {
+            return Ok(());
+        }
+        let (_, loader, rows) = match &mut self.current {
+            Some(current) => current,
+            empty => empty.insert((table, self.batch.open_loader(&tables[table])?, 0)),
+        };
+        *rows += chunk.count_rows() as u64;
+        let outcome = self.batch.load_chunk(loader, chunk).await;
+        outcome.or_else(|error| self.leave_out(table, error))
+    }
+
+    async fn finish_table(&mut self) -> Result<()> {
+        let Some((table, loader, rows)) = self.current.take() else { return Ok(()) };
+        let outcome = self.batch.close_loader(loader).await;
+        outcome.map(|()| self.batch.rows += rows).or_else(|error| self.leave_out(table, error))
+    }
+
+    /// # Errors
+    /// `error` itself, unless other tables can go on without this one.
+    fn leave_out(&mut self, table: usize, error: Error) -> Result<()> {
+        if !is_row_error(&error) || self.had_rows[table] || self.failures.len() + 1 == self.had_rows.len() {
+            return Err(error);
+        }
+        self.current = None;
+        self.failures.push((table, error));
+        Ok(())
+    }
+}
+
 impl Follower<'_> {
     /// Returns the capture with the events after the copy, or none if the task has to start again.
     pub(super) async fn copy_all(&mut self) -> Result<Option<Started>> {
-        let remote_tables = list_remote_tables(&self.remote, &self.task.object, &self.spec, false).await?;
-        if Box::pin(self.choose_tables(&remote_tables)).await? {
+        let mut remote_tables = list_remote_tables(&self.remote, &self.task.object, &self.spec, false).await?;
+        if Box::pin(self.choose_tables(&mut remote_tables)).await? {
             return Ok(None);
         }
-        let mut batch = Batch::begin(self.task, None).await?;
-        for old in list_known(self.task)? {
-            let found = remote_tables.iter().find(|(remote, _)| remote.name == old.remote.name).cloned();
-            let (remote, ids) = found.ok_or_else(|| Error::internal("a table is missing from its survey"))?;
-            let mut new = Subscribed::new(old.id, remote, ids);
-            Box::pin(new.replace(&mut batch.session, &self.task.object, &old)).await?;
-            batch.truncate(&new)?;
-            self.follow_table(new);
-        }
+        let mut blocked = Vec::new();
+        let (batch, had_rows) = loop {
+            if let Some(prepared) = Box::pin(self.prepare_tables(&remote_tables, &mut blocked)).await? {
+                break prepared;
+            }
+        };
         let (remote, described) = (&self.remote, Vec::from_iter(self.tables.iter().map(|table| table.remote.clone())));
         let start = remote.wrapper.start_capture(&remote.context, &remote.options, &self.spec, &described, None);
         let mut capture = remote.call_unthrottled(start).await?;
-        Ok(Box::pin(self.load_rows(capture.as_mut(), batch)).await?.map(|events| (capture, events)))
+        let mut extra = Extra { released: Extra::read(&self.task.progress).released, ..Extra::default() };
+        for (name, error) in blocked {
+            let now_us = self.task.database.engine.clock().now_us();
+            extra.stop_table(&name, State::Blocked, Some(describe_error(&error)), now_us);
+        }
+        let copy = FirstCopy { batch, had_rows, current: None, failures: Vec::new() };
+        Ok(Box::pin(self.load_rows(capture.as_mut(), copy, extra)).await?.map(|events| (capture, events)))
     }
 
     /// Creates and releases tables. That commits apart from the copy, since it changes the definition. Returns whether it has.
-    async fn choose_tables(&mut self, remote_tables: &[(RemoteTable, RemoteIds)]) -> Result<bool> {
-        let (mut batch, mut extra) = (Batch::begin(self.task, None).await?, Extra::read(&self.task.progress));
-        let has_changes = adapt_tables(&mut batch.session, &self.task.object, remote_tables, &mut extra).await?;
-        let progress = extra.write(self.task.progress.clone());
-        update_definition(self.task, &mut batch.session, &self.server, progress, has_changes).await
+    ///
+    /// A remote table that cannot get a local one is left to the first survey, unless it is the only one.
+    async fn choose_tables(&mut self, remote_tables: &mut Vec<(RemoteTable, RemoteIds)>) -> Result<bool> {
+        loop {
+            let (mut batch, mut extra) = (Batch::begin(self.task, None).await?, Extra::read(&self.task.progress));
+            let (session, mut claimed) = (&mut batch.session, None);
+            match adapt_tables(session, &self.task.object, remote_tables, &mut extra, &mut claimed).await {
+                Ok(has_changes) => {
+                    let progress = extra.write(self.task.progress.clone());
+                    return update_definition(self.task, session, &self.server, progress, has_changes).await;
+                }
+                Err(error) if is_confinable(&error) && claimed.is_some() && remote_tables.len() > 1 => {
+                    remote_tables.retain(|(remote, _)| Some(&remote.name) != claimed.as_ref());
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Returns a batch in which the tables are empty and have the remote columns, and whether each had rows. If one cannot be altered
+    /// and others remain, it adds that to `blocked` instead.
+    async fn prepare_tables(
+        &mut self,
+        remote_tables: &[(RemoteTable, RemoteIds)],
+        blocked: &mut Vec<(RemoteName, Error)>,
+    ) -> Result<Option<(Batch, Vec<bool>)>> {
+        let (mut batch, mut had_rows, mut tables) = (Batch::begin(self.task, None).await?, Vec::new(), Vec::new());
+        let mut known = list_known(self.task)?;
+        known.retain(|old| blocked.iter().all(|(name, _)| *name != old.remote.name));
+        for old in &known {
+            let found = remote_tables.iter().find(|(remote, _)| remote.name == old.remote.name).cloned();
+            let (remote, ids) = found.ok_or_else(|| Error::internal("a table is missing from its survey"))?;
+            had_rows.push(batch.has_rows(old)?);
+            let mut new = Subscribed::new(old.id, remote, ids);
+            match Box::pin(new.replace(&mut batch.session, &self.task.object, old)).await {
+                Err(error) if is_confinable(&error) && known.len() > 1 => {
+                    blocked.push((new.remote.name, error));
+                    return Ok(None);
+                }
+                outcome => outcome?,
+            }
+            batch.truncate(&new)?;
+            tables.push(new);
+        }
+        tables.into_iter().for_each(|table| self.follow_table(table));
+        Ok(Some((batch, had_rows)))
     }
 
     /// Returns the events after the copy, or none if the task has to start again.
-    async fn load_rows(&mut self, capture: &mut dyn Capture, mut batch: Batch) -> Result<Option<Vec<Event>>> {
-        let (mut current, mut failure): (Option<(usize, Loader)>, _) = (None, None);
+    async fn load_rows(
+        &mut self,
+        capture: &mut dyn Capture,
+        mut copy: FirstCopy,
+        extra: Extra,
+    ) -> Result<Option<Vec<Event>>> {
+        let mut failure = None;
         loop {
             let mut events = capture.read(READ_WAIT).await?.into_iter();
             while let Some(event) = events.next() {
-                let next = if let Event::Copy { table, .. } = &event { Some(*table) } else { None };
-                if let Some((_, loader)) = current.take_if(|(table, _)| Some(*table) != next) {
-                    batch.close_loader(loader).await?;
-                }
                 match event {
                     Event::Copy { .. } if failure.is_some() => {}
                     Event::Copy { table, chunk } => {
                         self.memory.resize(chunk.count_bytes())?;
-                        let (_, loader) = match &mut current {
-                            Some(current) => current,
-                            empty => empty.insert((table, batch.open_loader(&self.tables[table])?)),
-                        };
-                        batch.rows += chunk.count_rows() as u64;
-                        Box::pin(batch.load_chunk(loader, chunk)).await?;
+                        Box::pin(copy.load_chunk(&self.tables, table, chunk)).await?;
                     }
                     Event::Detach { error, .. } => failure = Some(error),
                     Event::Commit { position, time } => {
-                        let released = Extra::read(&self.task.progress).released;
-                        let extra = Extra { released, ..Extra::default() };
                         if let Some(error) = failure {
                             return self.postpone_copies((position, time), extra, &error).await.map(|()| None);
                         }
-                        let mut progress = self.build_progress((position, time), None, extra);
-                        progress.copied_at = Some(self.task.database.engine.clock().now_us());
-                        progress.tables_copied_at.clear();
-                        batch.commit(self.task, progress).await?;
+                        Box::pin(self.commit_copy(copy, (position, time), extra)).await?;
                         self.acknowledge(capture).await?;
                         return Ok(Some(events.collect()));
                     }
@@ -84,6 +165,20 @@ impl Follower<'_> {
                 }
             }
         }
+    }
+
+    async fn commit_copy(&mut self, mut copy: FirstCopy, end: (String, Option<i64>), mut extra: Extra) -> Result<()> {
+        copy.finish_table().await?;
+        let now_us = self.task.database.engine.clock().now_us();
+        for (number, error) in copy.failures {
+            let reason = describe_error(&self.remote.options.redact(error));
+            extra.stop_table(&self.tables[number].remote.name, State::Paused, Some(reason), now_us);
+            self.unfollow_table(number);
+        }
+        let mut progress = self.build_progress(end, None, extra);
+        progress.copied_at = Some(now_us);
+        progress.tables_copied_at.clear();
+        copy.batch.commit(self.task, progress).await
     }
 
     /// Stores only the position of a snapshot that could not be read whole. The tables are then copied one by one.

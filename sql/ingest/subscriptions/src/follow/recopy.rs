@@ -16,10 +16,11 @@ use sightline_types::error::{Error, Result, SqlState};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::{Follower, interrupt_task, keep_alive, needs_person};
+use super::{Follower, interrupt_task, is_confinable, keep_alive, needs_person};
 use crate::batch::Batch;
 use crate::changes::Changes;
 use crate::options::RemovedPartitions;
+use crate::protection::check_newcomer;
 use crate::stopped::State;
 use crate::subscription::{Extra, show_remote_name, survey_tables};
 use crate::survey::{advise_restart, apply_survey, list_known, stop_table};
@@ -105,10 +106,14 @@ impl Follower<'_> {
         let outcome = timeout(CONNECT_TIMEOUT, survey_tables(&self.remote, &self.spec)).await;
         let now = Instant::now();
         (self.agenda.earliest_survey, self.agenda.next_survey) = (now + SURVEY_PAUSE, now + SURVEY_INTERVAL);
-        // A server without a free connection can still stream.
-        let Ok(Ok(surveyed)) = outcome else {
-            self.agenda.request_retry();
-            return Ok(());
+        let surveyed = match outcome {
+            Ok(Ok(surveyed)) => surveyed,
+            // A server that refuses a new connection, even for its login, can still stream.
+            Ok(Err(error)) if needs_person(&error) && !error.code().as_str().starts_with("28") => return Err(error),
+            Ok(Err(_)) | Err(_) => {
+                self.agenda.request_retry();
+                return Ok(());
+            }
         };
         if apply_survey(self.task, &self.server, &self.spec, &surveyed).await? {
             return Err(interrupt_task());
@@ -129,11 +134,12 @@ impl Follower<'_> {
 
     /// Begins the transaction of a copy, and adds the table under a new number. Returns whether it has.
     async fn prepare_copy(&mut self, name: &RemoteName) -> Result<bool> {
-        let old = list_known(self.task)?.into_iter().find(|old| old.remote.name == *name);
+        let (known, extra) = (list_known(self.task)?, Extra::read(&self.task.progress));
+        let old = known.iter().find(|old| old.remote.name == *name);
         let (Some(old), Some(now)) = (old, self.agenda.find_table(name)) else { return Ok(false) };
         let mut batch = Box::new(Batch::begin(self.task, None).await?);
-        let state = Extra::read(&self.task.progress).find_stopped(name).map(|stopped| stopped.state);
-        if now.keeps_removed_rows && state != Some(State::Requested) && batch.has_rows(&old)? {
+        let state = extra.find_stopped(name).map(|stopped| stopped.state);
+        if (old.keeps_rows || now.keeps_removed_rows) && state != Some(State::Requested) && batch.has_rows(old)? {
             let message = format!("remote table \"{}\" has to be copied again", show_remote_name(name));
             let error = Error::new(SCHEMA_CHANGED, message).detail("The copy would lose the rows that only it has.");
             return stop_table(self.task, name, State::Held, &advise_restart(self.task, name, error))
@@ -142,7 +148,8 @@ impl Follower<'_> {
         }
         let prepared = async {
             let mut new = Subscribed::new(old.id, now.table.as_ref().map_err(Error::again)?.clone(), now.ids.clone());
-            Box::pin(new.replace(&mut batch.session, &self.task.object, &old)).await?;
+            check_newcomer(&batch.session.context()?.snapshot.catalog, old, &new, &known, &extra.released)?;
+            Box::pin(new.replace(&mut batch.session, &self.task.object, old)).await?;
             batch.truncate(&new).map(|()| new)
         };
         match prepared.await {
@@ -182,7 +189,10 @@ impl Follower<'_> {
                     batch.commit(self.task, progress).await
                 };
                 match swap.await {
-                    Err(error) if needs_person(&error) => self.fail_copy(recopy.number, error).await,
+                    // After other errors the commit may have happened.
+                    Err(error) if needs_person(&error) || error.code() == SqlState::SERIALIZATION_FAILURE => {
+                        self.fail_copy(recopy.number, error).await
+                    }
                     outcome => outcome,
                 }
             }
@@ -257,9 +267,10 @@ impl Follower<'_> {
 
     /// Confines an error of a batch to the table that has caused it, if it can. The task starts again either way.
     pub(super) async fn confine_error(&mut self, error: Error) -> Error {
-        let is_local = needs_person(&error) && error.code() != SqlState::INSUFFICIENT_PRIVILEGE;
         let (number, state) = match (self.altered.take(), self.written.take()) {
-            (Some(number), _) if is_local => (number, if self.options.recopies { State::Due } else { State::Held }),
+            (Some(number), _) if is_confinable(&error) => {
+                (number, if self.options.recopies { State::Due } else { State::Held })
+            }
             (_, Some(number)) if is_row_error(&error) => (number, State::Paused),
             _ => return error,
         };
@@ -276,8 +287,7 @@ impl Follower<'_> {
         let stopped = Extra::read(&self.task.progress).stopped;
         let is_alone = self.is_followed.iter().filter(|is_followed| **is_followed).count() == 1
             && stopped.iter().all(|stopped| stopped.state.is_paused());
-        let keeps_rows = self.agenda.find_table(&name).is_some_and(|table| table.keeps_removed_rows);
-        if state.is_paused() && is_alone || state == State::Paused && keeps_rows {
+        if state.is_paused() && is_alone || state == State::Paused && self.tables[number].keeps_rows {
             return Err(error);
         }
         self.unfollow_table(number);

@@ -181,7 +181,7 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
     ops.extend(more);
     session.apply(allowed, ops)?;
     partition::propagate(session, &ctx, allowed, &old, alter.only)?;
-    super::policies::check_columns(&*session.context()?, &old, &table)?;
+    super::policies::check_columns(&*session.context()?, &old, &table, session.transaction().applies_subscription)?;
     readers::pin_published(session, &ctx, allowed, old.id.0)?;
     readers::pin_views(session, &ctx, allowed, &old)?;
     readers::check_dropped_columns(&ctx, &*session.context()?, &old, &table)?;

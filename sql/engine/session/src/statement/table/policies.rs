@@ -200,14 +200,14 @@ fn drop_dependents(
     Ok(needs.iter().map(|(found, _)| Op::DropDefinition(found.id)).collect())
 }
 
-/// Refuses a new type for a column that a policy names, and a new column that would take over a name in a policy.
+/// Refuses a new type for a column that a policy names, unless `may_retype`, and a new column that would take over a name in a policy.
 ///
 /// # Errors
 /// 0A000.
-pub(super) fn check_columns(after: &QueryContext, old: &TableDef, new: &TableDef) -> Result<()> {
+pub(super) fn check_columns(after: &QueryContext, old: &TableDef, new: &TableDef, may_retype: bool) -> Result<()> {
     for column in &new.columns {
         let was = old.column_by_id(column.id);
-        if was.is_some_and(|was| was.ty == column.ty) {
+        if was.is_some_and(|was| may_retype || was.ty == column.ty) {
             continue;
         }
         let readers = list_column_readers(after, new.id, &column.name)?;
