@@ -115,8 +115,11 @@ impl Tracker {
             Some(Gtid::Mariadb { domain, server, number }) if self.awaited.contains(domain) => {
                 let last = position.gtid_position.as_ref().and_then(|last| last.0.get(domain));
                 if last == Some(&(*server, *number)) {
-                    self.awaited.remove(domain);
-                } else if last.is_none_or(|last| *number >= last.1) {
+                    // The wait ends with its commit.
+                    self.current = gtid;
+                    return Ok(true);
+                }
+                if last.is_none_or(|last| *number >= last.1) {
                     return Err(refuse("the source is another server, whose log lacks the last applied transaction"));
                 }
                 true
@@ -135,6 +138,7 @@ impl Tracker {
                 }
             }
             Some(Gtid::Mariadb { domain, server, number }) => {
+                self.awaited.remove(&domain);
                 if let Some(last) = &mut position.gtid_position {
                     last.0.insert(domain, (server, number));
                 }
