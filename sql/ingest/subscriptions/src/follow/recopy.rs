@@ -21,7 +21,7 @@ use crate::batch::Batch;
 use crate::changes::Changes;
 use crate::options::RemovedPartitions;
 use crate::protection::check_newcomer;
-use crate::stopped::State;
+use crate::stopped::{State, Stopped};
 use crate::subscription::{Extra, show_remote_name, survey_tables};
 use crate::survey::{advise_restart, apply_survey, list_known, stop_table};
 use crate::tables::Subscribed;
@@ -39,6 +39,8 @@ pub(super) struct Agenda {
     surveyed: Vec<Surveyed>,
     /// The stopped tables that have not been tried since.
     queue: VecDeque<RemoteName>,
+    /// The tables that were copied lately, and until when they rest.
+    resting: Vec<(RemoteName, Instant)>,
     earliest_survey: Instant,
     next_survey: Instant,
 }
@@ -46,7 +48,13 @@ pub(super) struct Agenda {
 impl Agenda {
     pub(super) fn new() -> Agenda {
         let now = Instant::now();
-        Agenda { surveyed: Vec::new(), queue: VecDeque::new(), earliest_survey: now, next_survey: now }
+        Agenda {
+            surveyed: Vec::new(),
+            queue: VecDeque::new(),
+            resting: Vec::new(),
+            earliest_survey: now,
+            next_survey: now,
+        }
     }
 
     pub(super) fn request_survey(&mut self) {
@@ -55,6 +63,21 @@ impl Agenda {
 
     fn request_retry(&mut self) {
         self.next_survey = self.next_survey.min(Instant::now() + RETRY_PAUSE);
+    }
+
+    /// A table rests for as long as its copy took, so one that stops again and again is read at most half of the time.
+    fn rest_table(&mut self, name: &RemoteName, copy: Duration) {
+        self.resting.push((name.clone(), Instant::now() + copy));
+    }
+
+    fn fill_queue(&mut self, stopped: &[Stopped]) {
+        self.resting.retain(|(_, until)| *until > Instant::now());
+        for stopped in stopped.iter().filter(|stopped| !matches!(stopped.state, State::Paused | State::Held)) {
+            match self.resting.iter().find(|(name, _)| stopped.is_of(name)) {
+                Some((_, until)) => self.next_survey = self.next_survey.min(*until),
+                None => self.queue.push_back(stopped.to_remote_name()),
+            }
+        }
     }
 
     fn find_table(&self, name: &RemoteName) -> Option<&Surveyed> {
@@ -69,6 +92,7 @@ pub(super) struct Recopy {
     pub(super) changes: Changes,
     pub(super) held_bytes: usize,
     phase: Phase,
+    started_at: Instant,
 }
 
 enum Phase {
@@ -126,8 +150,7 @@ impl Follower<'_> {
                 _ => self.unfollow_table(number),
             }
         }
-        let waiting = extra.stopped.iter().filter(|stopped| !matches!(stopped.state, State::Paused | State::Held));
-        self.agenda.queue = waiting.map(|stopped| stopped.to_remote_name()).collect();
+        self.agenda.fill_queue(&extra.stopped);
         self.agenda.surveyed = surveyed;
         Ok(())
     }
@@ -160,7 +183,8 @@ impl Follower<'_> {
             Err(error) => return Err(error),
         }
         let (number, phase) = (self.tables.len() - 1, Phase::Attaching(batch));
-        self.recopy = Some(Recopy { number, changes: Changes::default(), held_bytes: 0, phase });
+        self.recopy =
+            Some(Recopy { number, changes: Changes::default(), held_bytes: 0, phase, started_at: Instant::now() });
         Ok(true)
     }
 
@@ -179,6 +203,7 @@ impl Follower<'_> {
             Phase::Reading(_) => Err(Error::internal("a fence was reached that nobody had set")),
             Phase::CatchingUp(mut batch) => {
                 debug_assert!(!self.is_partial && self.open.is_empty(), "a fence follows a commit");
+                self.agenda.rest_table(&table.remote.name, recopy.started_at.elapsed());
                 self.commit(None).await?;
                 let mut extra = Extra::read(&self.task.progress);
                 extra.stopped.retain(|stopped| !stopped.is_of(&table.remote.name));
@@ -227,7 +252,9 @@ impl Follower<'_> {
     /// Gives up the copy of a table, and decides when to try again.
     pub(super) async fn fail_copy(&mut self, number: usize, error: Error) -> Result<()> {
         let (name, error) = (self.tables[number].remote.name.clone(), self.remote.options.redact(error));
-        self.recopy = None;
+        if let Some(recopy) = self.recopy.take() {
+            self.agenda.rest_table(&name, recopy.started_at.elapsed());
+        }
         self.unfollow_table(number);
         let old = Extra::read(&self.task.progress).find_stopped(&name).map(|stopped| stopped.state);
         let due = old.filter(|old| *old == State::Requested).unwrap_or(State::Due);
