@@ -50,7 +50,7 @@ class MigrationTest(SubscriptionTest):
         """A copy waits for the open transactions that write its table."""
         with contextlib.closing(self.pg.connect(self.tenant)) as writer:
             writer.run(f"BEGIN; LOCK {table} IN ROW EXCLUSIVE MODE")
-            yield
+            yield writer
 
     def wait_until_held(self):
         waiting = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT DISTINCT virtualtransaction%'"
@@ -277,6 +277,18 @@ class Tables(MigrationTest):
                 self.assert_others_go_on()
             self.wait_for_table("running")
             self.wait_for_copy()
+
+    def test_a_table_that_is_replaced_during_its_copy_gets_no_changes_of_the_old_one(self):
+        self.remote.run(f"ALTER TABLE t ADD big text; UPDATE t SET big = {LARGE % 'id'}")
+        self.wait_for_copy()
+        with self.hold_copy() as writer:
+            self.db.run("ALTER SUBSCRIPTION s RESTART TABLE t")
+            self.wait_until_held()
+            writer.run("""UPDATE t SET n = 9; CREATE TABLE shadow (LIKE t INCLUDING ALL);
+                INSERT INTO shadow SELECT * FROM t WHERE id = 1; DROP TABLE t; ALTER TABLE shadow RENAME TO t""")
+            writer.run("COMMIT")
+        self.wait_for_table("running")
+        self.wait_for_copy()
 
     def test_a_row_that_is_erased_during_a_copy_stays_out(self):
         with self.hold_copy():

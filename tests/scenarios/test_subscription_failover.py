@@ -178,7 +178,7 @@ class Failover(SubscriptionTest):
 
         with contextlib.suppress(AssertionError):
             wait_for(lambda: not find_difference(), 100)
-        self.assertIsNone(find_difference())
+        self.assertIsNone(find_difference(), self.pg.log.read_text()[-1500:] + self.standby.log.read_text()[-1500:])
 
     def test_random_migrations_and_kills_need_no_person(self):
         numbers = random.Random(os.environ.get("SIGHTLINE_TEST_SEED", "0"))

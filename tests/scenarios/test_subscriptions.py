@@ -133,6 +133,15 @@ class Version18(SubscriptionTest):
             self.wait_until_equal()
         self.assertEqual(self.db.run("SELECT error FROM sys.load_history WHERE error IS NOT NULL"), "")
 
+    def test_rows_are_decoded_by_the_columns_that_they_had(self):
+        self.subscribe("CREATE TABLE t (id int PRIMARY KEY, gone text, v text)")
+        self.db.run("PAUSE SUBSCRIPTION s")
+        wait_for(lambda: self.remote.run(f"SELECT active {SLOTS}") == "f")
+        self.remote.run("INSERT INTO t VALUES (1, 'kept', 'a')")
+        self.remote.run("ALTER TABLE t DROP gone; INSERT INTO t VALUES (2, 'b')")
+        self.db.run("RESUME SUBSCRIPTION s")
+        self.wait_for_result("TABLE t ORDER BY id", "1|kept|a\n2||b")
+
     def test_generated_columns_are_copied_if_they_are_published(self):
         published = {"listed": "id, g, n", "stored": "id, g, n", "plain": "id, n"}
         for table in published:

@@ -75,6 +75,21 @@ impl Connection {
         Ok(connection)
     }
 
+    /// Replaces a replication session by a new one. The old one ends first, since the server may have room for only one.
+    pub(crate) async fn reopen_replication(&mut self, context: &Context) -> Result<()> {
+        let close = async {
+            self.send(|out| {
+                frontend::terminate(out);
+                Ok(())
+            })
+            .await?;
+            self.socket.read(&mut [0]).await.map_err(report_lost_connection)
+        };
+        let _already_closed = timeout(CONNECT_TIMEOUT, close).await;
+        *self = Connection::open_replication(context, &self.server).await?;
+        Ok(())
+    }
+
     async fn open(context: &Context, server: &Options, is_replication: bool) -> Result<Connection> {
         let endpoint = Endpoint::parse(server)?;
         let attempt = Box::pin(async {

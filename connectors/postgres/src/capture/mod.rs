@@ -1,6 +1,6 @@
 //! Change capture by logical replication.
 //!
-//! One replication session creates the slot, copies the tables in the slot's snapshot, and then streams the changes
+//! One replication session creates the slot and copies the tables in the slot's snapshot, and another streams the changes
 //! after that snapshot. Short extra sessions read what the stream omits: the defaults of new columns, tables
 //! that were dropped or left the publication, and changes of rows that are not logged (`baseline`).
 //!
@@ -71,6 +71,8 @@ pub(crate) struct SlotCapture {
     /// joins later.
     announced: HashMap<u32, Relation>,
     fence: Option<Lsn>,
+    /// The table that was attached last, with the name by which the receiver reads it.
+    attached: Option<(u32, RemoteName)>,
     /// The position of the last `Commit` event.
     position: Lsn,
     /// The position of the last keepalive between transactions.
@@ -189,6 +191,7 @@ impl SlotCapture {
             copy: None,
             announced: HashMap::new(),
             fence: None,
+            attached: None,
             position,
             idle_position: position,
             is_in_transaction: false,
@@ -374,6 +377,7 @@ impl Capture for SlotCapture {
     }
 
     async fn set_fence(&mut self) -> Result<()> {
+        self.check_attached().await?;
         // The copy may have followed a change that is not logged.
         self.next_inspection = Instant::now();
         self.find_fence().await

@@ -1,5 +1,6 @@
 //! Binds the relations of the stream to the receiver's tables, which join, change their columns and leave.
 
+use postgres_protocol::escape::escape_literal;
 use sightline_connectors::database::{Event, RemoteColumn, RemoteTable};
 use sightline_connectors::failure::{Reaction, choose_reaction, report_bad_response};
 use sightline_types::error::{Error, Result};
@@ -9,6 +10,7 @@ use super::columns::{self, Succession};
 use super::pgoutput::Relation;
 use super::publication::{Published, find_published, list_published};
 use super::{SlotCapture, report_schema_change};
+use crate::catalog::quote_table;
 use crate::connection::Connection;
 use crate::types::Domains;
 
@@ -68,9 +70,20 @@ impl SlotCapture {
         );
         self.tables.push(Followed { is_joining: true, ..Followed::new(number, table, &published) });
         self.edit_baseline().extend(baseline);
-        self.domains = domains;
+        (self.domains, self.attached) = (domains, Some((published.oid, table.name.clone())));
         // After the baseline, so that what the log omits is either before the fence or found by an inspection.
         self.find_fence().await
+    }
+
+    /// Detaches the table that was just read if another has its name now, whose rows the receiver may have got instead.
+    pub(super) async fn check_attached(&mut self) -> Result<()> {
+        let Some((oid, name)) = self.attached.take() else { return Ok(()) };
+        let sql = format!("SELECT to_regclass({})::oid = {oid}", escape_literal(&quote_table(&name)));
+        let lookup = async { Connection::open_lookup(&self.context, &self.server).await?.query_row(&sql).await };
+        if !self.stream.keep_alive_during(lookup).await??.is_true(0) {
+            self.detach_table(oid, report_schema_change(&name, "was renamed or replaced during its copy"), false);
+        }
+        Ok(())
     }
 
     /// Returns the table's number, if it was followed.

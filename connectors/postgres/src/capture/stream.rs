@@ -58,6 +58,8 @@ impl Stream {
     }
 
     pub(super) async fn start(&mut self, spec: &CaptureSpec, position: Lsn) -> Result<()> {
+        // A session that has read the catalog has cached today's definitions, and would decode older rows by them.
+        self.connection.reopen_replication(&self.context).await?;
         let names = spec.publications.iter().map(|name| escape_identifier(name)).collect::<Vec<_>>().join(",");
         // Replication commands have no backslash escapes.
         let options = format!("proto_version '1', publication_names '{}'", names.replace('\'', "''"));
