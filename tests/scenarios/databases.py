@@ -149,4 +149,5 @@ class Standby(Postgres):
         self.start_on_free_port()
 
     def has_slot(self):
-        return self.run("SELECT count(*) FROM pg_replication_slots WHERE synced AND NOT temporary") != "0"
+        is_ready = "synced AND NOT temporary AND invalidation_reason IS NULL"
+        return self.run(f"SELECT count(*) FROM pg_replication_slots WHERE {is_ready}") != "0"

@@ -125,6 +125,8 @@ class Failover(SubscriptionTest):
         wait_for(has_slot, 120)
 
     def fail_over(self):
+        # A promotion drops a synchronised slot that is still temporary.
+        self.wait_for_slot()
         self.pg.stop()
         self.db.run(f"ALTER SERVER pg OPTIONS (SET port '{self.standby.port}')")
         wait_for(lambda: self.db.run("SELECT reason FROM sys.subscriptions").startswith("57P03"))
