@@ -48,6 +48,7 @@ const FEATURES: &[fn(&mut Registry)] = &[
     sightline_foreign::register,
     sightline_sources::register,
     sightline_subscriptions::register,
+    sightline_sinks::register,
     sightline_quality::register,
     sightline_erasure::register,
 ];

@@ -4,8 +4,8 @@
 use crate::audit::AuditBatch;
 use crate::cluster::{
     ANALYSIS_LEVEL, API_LEVEL, CONCURRENT_DDL_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, ClusterChange,
-    DEFINITIONS_LEVEL, DELIVERIES_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL, MOVES_LEVEL, PRIVACY_LEVEL, Premise,
-    SAFEGUARDS_LEVEL, SHREDDING_LEVEL, SOURCES_LEVEL, Tenure,
+    DEFINITIONS_LEVEL, DELIVERIES_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL, MOVES_LEVEL, OUTPUTS_LEVEL,
+    PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL, SHREDDING_LEVEL, SOURCES_LEVEL, Tenure,
 };
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -346,6 +346,7 @@ fn find_kind_level(kind: ObjectKind) -> u32 {
         Campaign | Report => CONSOLE_LEVEL,
         Pipeline | Subscription | Expectation => SOURCES_LEVEL,
         Delivery => DELIVERIES_LEVEL,
+        Sink => OUTPUTS_LEVEL,
     }
 }
 

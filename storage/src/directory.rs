@@ -66,7 +66,9 @@ pub(crate) const FORMAT_MOVES: u32 = 16;
 pub(crate) const FORMAT_METRICS: u32 = 17;
 /// The format with deliveries, and the column filters and text tiles of dashboards.
 pub(crate) const FORMAT_DELIVERIES: u32 = 18;
-const FORMAT_VERSION: u32 = FORMAT_DELIVERIES;
+/// The format with sinks, vendors' channels, plug-ins and the earlier versions of models.
+pub(crate) const FORMAT_OUTPUTS: u32 = 19;
+const FORMAT_VERSION: u32 = FORMAT_OUTPUTS;
 const FORMAT_NAME: &str = "sightline data directory, format";
 pub(crate) const COMPUTE_MARKER: &str = "COMPUTE";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.

@@ -169,6 +169,11 @@ impl TableSnapshot {
         self.next_row
     }
 
+    /// The last entry that created, truncated or rewrote it. Its history begins there.
+    pub fn history_start(&self) -> Index {
+        self.since
+    }
+
     /// `_row` from which on rows are those of the transaction whose view this is: that of the next row if it is nobody's.
     pub fn first_own_row(&self) -> u64 {
         self.own_from.unwrap_or(self.next_row)

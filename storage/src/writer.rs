@@ -10,8 +10,8 @@ pub(crate) mod replicated;
 use crate::checkpoint::Checkpoints;
 use crate::cluster::{
     ANALYSIS_LEVEL, API_LEVEL, CONCURRENT_DDL_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, DEFINITIONS_LEVEL,
-    DELIVERIES_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, GATEWAYS_LEVEL, METRICS_LEVEL, MOVES_LEVEL, PRIVACY_LEVEL,
-    SAFEGUARDS_LEVEL, SHREDDING_LEVEL, SOURCES_LEVEL, Task,
+    DELIVERIES_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, GATEWAYS_LEVEL, METRICS_LEVEL, MOVES_LEVEL, OUTPUTS_LEVEL,
+    PRIVACY_LEVEL, SAFEGUARDS_LEVEL, SHREDDING_LEVEL, SOURCES_LEVEL, Task,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +26,8 @@ use crate::command::Outcome;
 use crate::directory::{
     Directory, FORMAT_ANALYSIS, FORMAT_API, FORMAT_CONCURRENT_DDL, FORMAT_CONSOLE, FORMAT_CONSTRAINTS,
     FORMAT_DEFINITIONS, FORMAT_DELIVERIES, FORMAT_ENCRYPTION, FORMAT_ERASURE, FORMAT_GATEWAYS, FORMAT_METRICS,
-    FORMAT_MOVES, FORMAT_PRIVACY, FORMAT_SAFEGUARDS, FORMAT_SHREDDING, FORMAT_SOURCES, disk_full, spare_bytes,
+    FORMAT_MOVES, FORMAT_OUTPUTS, FORMAT_PRIVACY, FORMAT_SAFEGUARDS, FORMAT_SHREDDING, FORMAT_SOURCES, disk_full,
+    spare_bytes,
 };
 use crate::entry::{Draft, Entry, EntryBuilder};
 use crate::error::{Error, Result, SqlState};
@@ -242,8 +243,9 @@ impl Writer {
     fn raise_format(&mut self) {
         let level = self.store.group(META_GROUP).meta.cluster.level;
         let format = match level {
-            _ if self.published.identity.is_none() => FORMAT_DELIVERIES,
-            DELIVERIES_LEVEL.. => FORMAT_DELIVERIES,
+            _ if self.published.identity.is_none() => FORMAT_OUTPUTS,
+            OUTPUTS_LEVEL.. => FORMAT_OUTPUTS,
+            DELIVERIES_LEVEL => FORMAT_DELIVERIES,
             METRICS_LEVEL => FORMAT_METRICS,
             MOVES_LEVEL => FORMAT_MOVES,
             SHREDDING_LEVEL => FORMAT_SHREDDING,

@@ -89,6 +89,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("sql/ingest/foreign", "foreign", &["mongodb", "mysql", "postgres", "session"]),
     ("sql/ingest/sources", "sources", &["foreign", "kafka", "lifecycle", "push", "rest"]),
     ("sql/ingest/subscriptions", "subscriptions", &["foreign", "lifecycle"]),
+    ("sql/ingest/sinks", "sinks", &["foreign", "kafka", "lifecycle"]),
     ("sql/ingest/quality", "quality", &["segments"]),
     ("sql/admin/erasure", "erasure", &["alerts", "backup", "campaigns", "endpoints"]),
     (
@@ -122,6 +123,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
             "rules",
             "search",
             "series",
+            "sinks",
             "sources",
             "statistics",
             "subscriptions",

@@ -36,11 +36,12 @@ pub enum ObjectKind {
     Subscription,
     Expectation,
     Delivery,
+    Sink,
 }
 
 impl ObjectKind {
     /// All, in the order of their numbers on disk.
-    pub const ALL: [ObjectKind; 19] = {
+    pub const ALL: [ObjectKind; 20] = {
         use self::ObjectKind::*;
         [
             Schedule,
@@ -62,6 +63,7 @@ impl ObjectKind {
             Subscription,
             Expectation,
             Delivery,
+            Sink,
         ]
     };
 
@@ -87,6 +89,7 @@ impl ObjectKind {
             ObjectKind::Subscription => "subscription",
             ObjectKind::Expectation => "expectation",
             ObjectKind::Delivery => "delivery",
+            ObjectKind::Sink => "sink",
         }
     }
 
@@ -106,7 +109,7 @@ impl ObjectKind {
 
     /// Whether a leaf crate runs it in batches, each of which commits with the object's record of progress.
     pub const fn has_progress(self) -> bool {
-        matches!(self, ObjectKind::Pipeline | ObjectKind::Subscription | ObjectKind::Expectation)
+        matches!(self, ObjectKind::Pipeline | ObjectKind::Subscription | ObjectKind::Expectation | ObjectKind::Sink)
     }
 
     /// Whether it stores the result of a query, which REFRESH and its trigger compute again.

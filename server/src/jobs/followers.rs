@@ -1,4 +1,4 @@
-//! Runs followers: subscriptions, and pipelines that read their source continuously. Each has a task on its tenant's home node.
+//! Runs followers: subscriptions, sinks, and pipelines that read their source continuously. Each has a task on its tenant's home node.
 //! After a DROP, another task removes what the follower has left at its source.
 
 use std::collections::HashMap;

@@ -2,7 +2,7 @@
 
 /// The highest feature level that this binary can apply. A new operation, field or rule of apply raises it, and is used only
 /// once [`ClusterDef::level`](crate::cluster::ClusterDef::level) has reached it.
-pub const LEVEL: u32 = 18;
+pub const LEVEL: u32 = 19;
 
 /// The level of policies, credentials, quotas, the audit log and backups.
 pub const DEFINITIONS_LEVEL: u32 = 3;
@@ -51,3 +51,6 @@ pub const METRICS_LEVEL: u32 = 17;
 
 /// The level of deliveries, folders and preferences, and the column filters, text tiles and tabs of dashboards.
 pub const DELIVERIES_LEVEL: u32 = 18;
+
+/// The level of sinks, vendors' channels, plug-ins and the earlier versions of models.
+pub const OUTPUTS_LEVEL: u32 = 19;

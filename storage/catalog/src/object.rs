@@ -49,11 +49,11 @@ impl ObjectDef {
         parents.chain([&self.named, &self.reads, self.trigger.changes_of()].into_iter().flatten().copied())
     }
 
-    /// Whether it follows its source continuously, instead of having runs: a subscription, or a pipeline with a plain ON CHANGE.
+    /// Whether it follows its source continuously, instead of having runs: a subscription, a sink, or a pipeline with a plain ON CHANGE.
     pub fn is_follower(&self) -> bool {
         match self.kind {
             ObjectKind::Pipeline => matches!(&self.trigger, Trigger::Change { of, every: None } if of.is_empty()),
-            kind => kind == ObjectKind::Subscription,
+            kind => matches!(kind, ObjectKind::Subscription | ObjectKind::Sink),
         }
     }
 

@@ -51,17 +51,42 @@ impl Engine {
         since: Index,
         first: u64,
     ) -> Result<Option<TableSnapshot>> {
+        self.read_deleted(tenant, table, since, Some(first)).await
+    }
+
+    /// As [`departed`](Engine::departed), and with the rows that were both inserted and deleted after entry `since`.
+    ///
+    /// # Errors
+    /// As for [`arrived`](Engine::arrived).
+    #[boxed]
+    pub async fn read_all_deleted(
+        &self,
+        tenant: &TenantSnapshot,
+        table: &TableSnapshot,
+        since: Index,
+    ) -> Result<Option<TableSnapshot>> {
+        self.read_deleted(tenant, table, since, None).await
+    }
+
+    /// The rows deleted after entry `since`. With `end`, only those with a lower `_row`, which that entry already showed.
+    async fn read_deleted(
+        &self,
+        tenant: &TenantSnapshot,
+        table: &TableSnapshot,
+        since: Index,
+        end: Option<u64>,
+    ) -> Result<Option<TableSnapshot>> {
         let mut deleted = self.read_deletes(tenant, table, since).await?;
         let mut parts = Vec::new();
-        for part in table.parts.iter().filter(|p| p.meta.first <= since && p.deleted_rows() > 0) {
+        for part in table.parts.iter().filter(|p| (end.is_none() || p.meta.first <= since) && p.deleted_rows() > 0) {
             let known = deleted.parts.remove(&part.meta.path).unwrap_or_default();
             let now = part.deletion.as_ref().map(Deletion::positions).unwrap_or_default();
             if !now.is_subset(&known.ever) {
                 return Ok(None);
             }
             let mut left = now - known.then;
-            if !left.is_empty() && part.meta.last > since {
-                left -= rows_from(&self.parts, &part.meta, first).await?;
+            if let Some(end) = end.filter(|_| !left.is_empty() && part.meta.last > since) {
+                left -= rows_from(&self.parts, &part.meta, end).await?;
             }
             if !left.is_empty() {
                 let part = part.with_deleted(&(all_rows(part) - left));
@@ -69,7 +94,8 @@ impl Engine {
             }
         }
         let now = table.rows.deleted_through(Index(u64::MAX));
-        let rows = now.is_subset(&deleted.hot.ever).then(|| table.rows.only(first, &(now - deleted.hot.then)));
+        let end = end.unwrap_or(u64::MAX);
+        let rows = now.is_subset(&deleted.hot.ever).then(|| table.rows.only(end, &(now - deleted.hot.then)));
         Ok(rows.map(|rows| table.with_rows(parts, rows, table.next_row)))
     }
 

@@ -246,6 +246,15 @@ fn list_resets(snapshot: &TenantSnapshot, is_whole_server: bool) -> Vec<Op> {
             ops.push(Op::PutRecord(records.change(key, Some(encode_value(&state)))));
         }
     }
+    for sink in catalog.objects.values().filter(|object| object.kind == ObjectKind::Sink) {
+        let key = RecordKey::of_progress(sink.id);
+        let progress = records.get(&key).and_then(|record| serde_json::from_slice(&record.value).ok());
+        if let Some(Value::Object(mut progress)) = progress {
+            // Its position is an index of the old log too.
+            progress.remove("position");
+            ops.push(Op::PutRecord(records.change(key, Some(encode_value(&progress)))));
+        }
+    }
     ops
 }
 
@@ -272,7 +281,8 @@ fn list_adaptations(
             let mark = snapshot.records.change(RecordKey::of_restore(object.id), Some(encode_value(&now_us)));
             ops.push(Op::PutRecord(mark));
         }
-        if (is_marked || object.kind.runs() && object.trigger != Trigger::Manual) && object.paused.is_none() {
+        let is_active = object.is_follower() || object.kind.runs() && object.trigger != Trigger::Manual;
+        if (is_marked || is_active) && object.paused.is_none() {
             object.paused = Some(Paused { at: now_us, reason: Some(RESTORE_PAUSE_REASON.to_string()) });
         }
         ops.extend((object != **old).then_some(Op::PutObject(object)));

@@ -195,7 +195,7 @@ fn stores_rows(kind: ObjectKind) -> bool {
     match kind {
         Segment | MaterializedView | Model | Alert | Campaign => true,
         // These leave only errors and dead letters, besides what they write to tables.
-        Schedule | Pipeline | Subscription | Expectation | Channel | Delivery => false,
+        Schedule | Pipeline | Subscription | Expectation | Channel | Delivery | Sink => false,
         // These read under the protection that binds their caller, or read no table.
         Chart | Dashboard | Endpoint | Report | Entity | Probe | Template | Secret => false,
     }

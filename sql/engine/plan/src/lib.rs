@@ -88,6 +88,7 @@ pub use self::execute::{conform, explain, run};
 use self::function::{advisory_lock, sequences, sleep};
 pub use self::index_expressions::can_index_expression;
 use self::relation::join_using;
+pub use self::relation::ctid::decode_row_numbers;
 pub use self::relation::join_using::is_using_projection;
 pub use self::rewrite::aggregate_placement::is_aggregate;
 pub use self::rewrite::casts::TRY_CAST_PREFIX;

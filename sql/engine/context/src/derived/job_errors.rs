@@ -20,6 +20,8 @@ pub(super) fn list_quoted(catalog: &TenantCatalog, def: &ObjectDef) -> Vec<u32> 
         // The error of a report may quote any table that the report reads.
         Delivery => list_all_tables(catalog),
         Schedule | Pipeline | Expectation => list_used(&def.clauses).into_iter().chain(def.depends_on()).collect(),
+        // A destination's refusal may quote a row.
+        Sink => def.depends_on().collect(),
         Alert | Campaign => match list_statements(def) {
             Some(statements) => statements.iter().flat_map(|text| list_used(text)).collect(),
             None => list_all_tables(catalog),

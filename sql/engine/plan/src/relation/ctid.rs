@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray, BinaryArray};
+use arrow::array::{ArrayRef, AsArray, BinaryArray, Int64Array};
 use arrow::datatypes::{Int64Type, Schema, SchemaRef};
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::{DFSchema, Result, ScalarValue, TableReference, plan_err};
@@ -26,7 +26,7 @@ use sightline_passes::inline_udf::Kernel;
 use sightline_scan::Place;
 use sightline_scan::table::Table;
 use sightline_storage::table::read::row_numbers;
-use sightline_types::extension::ExtensionType;
+use sightline_types::extension::{ExtensionType, stored_bytes};
 use sightline_types::ids::TableId;
 
 /// What the column's name begins with in a plan. A table is asked for with it by that name behind its own.
@@ -126,6 +126,15 @@ fn encode_tid(row: u64, first_own: u64, own_block: u64) -> [u8; 6] {
     let (block, n) = row.checked_sub(first_own).map_or((FIRST_BLOCK, row), |own| (own_block, own));
     let [_, _, bytes @ ..] = (((block + n / BLOCK_ROWS) << 16) | (FIRST_OFFSET + n % BLOCK_ROWS)).to_be_bytes();
     bytes
+}
+
+/// The `_row` of each `ctid` of committed rows.
+pub fn decode_row_numbers(tids: &ArrayRef) -> Int64Array {
+    let decode = |bytes: &[u8]| {
+        let tid = bytes.iter().fold(0, |tid, byte| (tid << 8) | u64::from(*byte));
+        (((tid >> 16) - FIRST_BLOCK) * BLOCK_ROWS + (tid & 0xffff) - FIRST_OFFSET).cast_signed()
+    };
+    stored_bytes(tids).iter().map(|bytes| bytes.map(decode)).collect()
 }
 
 /// Whether a condition limits `ctid` to the blocks before the first. Clients split a table into many such ranges by `relpages`,

@@ -180,6 +180,7 @@ macro_rules! tag {
             ObjectKind::Subscription => concat!($verb, " SUBSCRIPTION"),
             ObjectKind::Expectation => concat!($verb, " EXPECTATION"),
             ObjectKind::Delivery => concat!($verb, " DELIVERY"),
+            ObjectKind::Sink => concat!($verb, " SINK"),
         }
     };
 }
@@ -252,7 +253,7 @@ pub(super) fn mentions_secret(text: &str) -> bool {
     let has_password = || text.contains(['\'', '$']) || words().any(|word| word.eq_ignore_ascii_case("password"));
     let has_secret = || text.contains(['\'', '$']) && words().any(|word| word.eq_ignore_ascii_case("secret"));
     of("secret")
-        || of("source") && has_secret()
+        || (of("source") || of("sink")) && has_secret()
         || ["role", "user", "group", "subscription"].into_iter().any(of) && has_password()
 }
 
@@ -384,7 +385,7 @@ fn change(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<AlterObject, P
         "RESTART" if kind == ObjectKind::Subscription && words(p, &["TABLE"]) => {
             AlterObject::RestartTables(p.parse_comma_separated(parts)?)
         }
-        "RESTART" if matches!(kind, ObjectKind::Pipeline | ObjectKind::Subscription) => {
+        "RESTART" if matches!(kind, ObjectKind::Pipeline | ObjectKind::Subscription | ObjectKind::Sink) => {
             AlterObject::Restart(behind(p, "AT", moment)?)
         }
         "INCLUDE" | "EXCLUDE" if segment => {

@@ -55,6 +55,7 @@ fn listed(kind: ObjectKind) -> &'static str {
         ObjectKind::Pipeline => "target, trigger, state, reason, rows_written, dead_letters FROM sys.pipelines",
         ObjectKind::Subscription => "server, state, reason, position, held_bytes FROM sys.subscriptions",
         ObjectKind::Expectation => "table_name, rule, on_violation, state FROM sys.expectations",
+        ObjectKind::Sink => "table_name, type, guarantee, state, reason, rows_sent FROM sys.sinks",
         ObjectKind::Delivery => "target, channel, address, trigger, owner, last_error FROM sys.deliveries",
     }
 }

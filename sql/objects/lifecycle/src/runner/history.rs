@@ -21,19 +21,19 @@ use super::Progress;
 const MINUTE_US: i64 = 60_000_000;
 
 pub(crate) const RELATION: SystemRelation = SystemRelation::declare(
-    Exposure::Objects(&[ObjectKind::Pipeline, ObjectKind::Subscription], &["error"]),
+    Exposure::Objects(&[ObjectKind::Pipeline, ObjectKind::Subscription, ObjectKind::Sink], &["error"]),
     "15821\tsys\tload_history\tv
-    object_id:int8     The OID of the pipeline or subscription.
-    kind:text          `pipeline` or `subscription`.
+    object_id:int8     The OID of the pipeline, subscription or sink.
+    kind:text          `pipeline`, `subscription` or `sink`.
     name:text          Its name at that time.
     at:timestamptz     The start of the minute, or the time of the error.
     batches:int8       Batches with rows or dead letters; 0 for an error.
-    rows_loaded:int8   The rows that they loaded.
+    rows_loaded:int8   The rows that they loaded, or that a sink sent.
     dead_letters:int8  The messages or rows that they rejected.
     lag:int8           The largest backlog after a batch, in the source's unit; NULL if unknown.
     error:text         The error message; NULL in the row of a minute.",
     build_open_minutes,
-    "A row for each minute in which a pipeline or subscription loaded something, and one for each new error, for 30 days. \
+    "A row for each minute in which a pipeline, subscription or sink moved rows, and one for each new error, for 30 days. \
      `lag` is the highest of the minute.",
 );
 

@@ -168,7 +168,7 @@ pub(crate) fn follow_column(ctx: &QueryContext, rename: ColumnRename<'_>) -> Res
                     None => Source::Query(done),
                 });
             }
-            None if def.kind == ObjectKind::Entity => {
+            None if matches!(def.kind, ObjectKind::Entity | ObjectKind::Sink) => {
                 let contacts = clauses.contact.iter_mut().flatten().map(|(_, column)| column);
                 let columns = clauses.key.iter_mut().flatten().chain(contacts);
                 columns.chain(&mut clauses.locale).chain(&mut clauses.zone).for_each(follow);

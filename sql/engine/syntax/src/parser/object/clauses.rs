@@ -339,7 +339,7 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
         return Ok(Some(is_repeated));
     }
     if kind.runs()
-        && kind != ObjectKind::Subscription
+        && !matches!(kind, ObjectKind::Subscription | ObjectKind::Sink)
         && let Some(trigger) = trigger(p)?
     {
         return Ok(Some(set(&mut c.trigger, trigger)));
@@ -382,11 +382,11 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
         Segment if phrase(p, "WHERE") => set(&mut c.source, Source::Where(expression(p, text)?)),
         Segment if phrase(p, "STATIC") => set(&mut c.source, Source::Static),
         Segment | Entity if phrase(p, "ON") => set(&mut c.on, reference(p)?),
-        Segment | Entity if phrase(p, "KEY") => set(&mut c.key, list(p, name)?),
+        Segment | Entity | ObjectKind::Sink if phrase(p, "KEY") => set(&mut c.key, list(p, name)?),
         Entity if phrase(p, "CONTACT") => set(&mut c.contact, pairs(p, name)?),
         Entity if phrase(p, "LOCALE") => set(&mut c.locale, name(p)?),
         Entity if phrase(p, "TIME ZONE") => set(&mut c.zone, name(p)?),
-        Channel | Probe | Model if phrase(p, "TYPE") => set(&mut c.of_type, name(p)?),
+        Channel | Probe | Model | ObjectKind::Sink if phrase(p, "TYPE") => set(&mut c.of_type, name(p)?),
         Template if phrase(p, "FOR ALERT") => false,
         Template if phrase(p, "FOR CAMPAIGN") => set(&mut c.for_campaign, ()),
         Template if phrase(p, "LOCALE") => set(&mut c.locale, string(p)?),

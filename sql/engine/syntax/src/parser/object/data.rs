@@ -1,4 +1,4 @@
-//! The clauses of pipelines, subscriptions and expectations.
+//! The clauses of pipelines, subscriptions, sinks and expectations.
 
 use sightline_types::object_kind::ObjectKind;
 use sqlparser::parser::{Parser, ParserError};
@@ -11,9 +11,9 @@ use crate::parser::tokens::{expect, name, one_of};
 /// Where rows come from and go to, and what happens to bad ones.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct DataClauses {
-    /// INTO of a pipeline, ON of an expectation.
+    /// INTO of a pipeline, FROM of a sink, ON of an expectation.
     pub table: Option<Reference>,
-    /// The columns after INTO.
+    /// The columns after INTO or FROM.
     pub columns: Option<Vec<String>>,
     pub on_conflict: Option<OnConflict>,
     /// ON ERROR, or ON VIOLATION of an expectation.
@@ -78,11 +78,12 @@ impl DataClauses {
         let write_columns =
             |names: &[String]| if names.is_empty() { String::new() } else { format!(" ({})", write_list(names)) };
         let is_expectation = kind == ObjectKind::Expectation;
+        let word = if kind == ObjectKind::Sink { "FROM" } else { "INTO" };
         let table = self.table.as_ref().map(|table| match written(&table.name) {
             // Without quotes these names would begin another clause.
             name if is_expectation && ["change", "violation"].contains(&name.as_str()) => format!("ON \"{name}\""),
             name if is_expectation => format!("ON {name}"),
-            name => format!("INTO {name}{}", write_columns(self.columns.as_deref().unwrap_or_default())),
+            name => format!("{word} {name}{}", write_columns(self.columns.as_deref().unwrap_or_default())),
         });
         let on_conflict = self.on_conflict.as_ref().map(|clause| {
             format!(
@@ -114,9 +115,9 @@ pub(super) fn parse_clause(
     text: &str,
     data: &mut DataClauses,
 ) -> Result<Option<bool>, ParserError> {
-    use sightline_types::object_kind::ObjectKind::{Expectation, Pipeline, Subscription};
+    use sightline_types::object_kind::ObjectKind::{Expectation, Pipeline, Sink, Subscription};
     Ok(Some(match kind {
-        Pipeline if phrase(p, "INTO") => {
+        Pipeline | Sink if phrase(p, if kind == Sink { "FROM" } else { "INTO" }) => {
             let is_repeated = set(&mut data.table, reference(p)?);
             data.columns = parse_columns(p)?;
             is_repeated
@@ -130,7 +131,7 @@ pub(super) fn parse_clause(
             set(&mut data.on_conflict, OnConflict { key, updates: action == "UPDATE" })
         }
         Pipeline | Subscription if phrase(p, "ON ERROR") => set(&mut data.on_bad_row, parse_action(p, kind)?),
-        Subscription if phrase(p, "SERVER") => set(&mut data.server, name(p)?),
+        Subscription | Sink if phrase(p, "SERVER") => set(&mut data.server, name(p)?),
         Subscription if phrase(p, "PUBLICATION") => set(&mut data.publications, p.parse_comma_separated(name)?),
         Subscription if phrase(p, "TABLES") => set(&mut data.tables, list(p, parts)?),
         Expectation if phrase(p, "ON VIOLATION") => set(&mut data.on_bad_row, parse_action(p, kind)?),

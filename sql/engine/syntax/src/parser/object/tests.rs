@@ -213,6 +213,11 @@ impl Chance {
                 let (server, tables) = (Some(self.word()), self.some(|c| c.several(Chance::name)));
                 Clauses { data: data::DataClauses { server, publications: key, tables, ..Default::default() }, ..none }
             }
+            ObjectKind::Sink => {
+                let (table, columns) = (Some(self.reference()), self.some(|c| c.several(Chance::word)));
+                let data = data::DataClauses { table, columns, server: self.maybe(), ..Default::default() };
+                Clauses { data, key, of_type: Some(self.word()), ..none }
+            }
             ObjectKind::Expectation => {
                 let (check, on_bad_row) = (Some(self.condition()), self.some(|_| data::BadRowAction::Warn));
                 Clauses { data: data::DataClauses { table: on, check, on_bad_row, ..Default::default() }, ..none }
@@ -283,7 +288,8 @@ impl Chance {
         let (or_replace, if_not_exists) = self.one_of(&[(false, false), (true, false), (false, true)]);
         let value = |c: &mut Chance| c.maybe().map_or_else(|| OptionValue::Secret(c.reference()), OptionValue::Text);
         let clauses = Clauses {
-            trigger: (kind.runs() && kind != ObjectKind::Subscription).then(|| self.trigger()),
+            trigger: (kind.runs() && !matches!(kind, ObjectKind::Subscription | ObjectKind::Sink))
+                .then(|| self.trigger()),
             options: (0..self.below(3)).map(|n| (format!("key{n}"), value(self))).collect(),
             comment: self.maybe(),
             ..self.clauses(kind)

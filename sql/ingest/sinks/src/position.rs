@@ -1,0 +1,63 @@
+//! Where a sink stands: the state of its table that the destination has.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
+
+/// It is durable, also at destinations, so fields may only be added, as optional ones.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Position {
+    /// When the sink was created, restarted or restored, in microseconds since 1970. Marks of different streams are unrelated.
+    pub(crate) stream: i64,
+    /// The number of the last batch. It starts at `stream`, so it also grows across a restore to an earlier time.
+    pub(crate) batch: i64,
+    /// None until the stream's first copy is complete.
+    pub(crate) mark: Option<Mark>,
+}
+
+/// A committed state of a table, and how it was read.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Mark {
+    /// The last log entry that it shows.
+    pub(crate) index: u64,
+    pub(crate) next_row: u64,
+    pub(crate) rows: u64,
+    /// When it was read, in microseconds since 1970.
+    pub(crate) at: i64,
+    /// A hash of the key, and of what decides which rows the owner sees.
+    pub(crate) view: String,
+    /// For each column sent since the last copy, by its id: a hash of its name, and one of its type and mask.
+    pub(crate) columns: BTreeMap<u32, (String, String)>,
+}
+
+impl Position {
+    pub(crate) fn start_stream(now_us: i64) -> Position {
+        Position { stream: now_us, batch: now_us, mark: None }
+    }
+
+    /// None for a text that is no position.
+    pub(crate) fn parse(text: &str) -> Option<Position> {
+        serde_json::from_str(text).ok()
+    }
+
+    pub(crate) fn format(&self) -> String {
+        serde_json::to_string(self).expect("keys of maps are numbers")
+    }
+}
+
+impl Mark {
+    /// The state alone, without `view` and `columns`.
+    pub(crate) fn of_table(snapshot: &TenantSnapshot, table: &TableSnapshot, now_us: i64) -> Mark {
+        let (index, next_row, rows) = (snapshot.logged().0, table.next_row(), table.rows());
+        Mark { index, next_row, rows, at: now_us, ..Mark::default() }
+    }
+
+    /// How many rows have been inserted into the table or removed from it since.
+    pub(crate) fn count_changes(&self, table: &TableSnapshot) -> u64 {
+        let inserted = table.next_row().saturating_sub(self.next_row);
+        inserted + (self.rows + inserted).saturating_sub(table.rows())
+    }
+}
