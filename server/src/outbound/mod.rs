@@ -1,6 +1,7 @@
 //! Connections that the server opens for a tenant: notifications by HTTP and SMTP, probes, sources, and requests to identity providers.
 //! All go through the `guard`.
 
+mod api;
 mod collector;
 mod dkim;
 mod guard;
@@ -17,8 +18,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ipnet::IpNet;
-use reqwest::{Client, Method, RequestBuilder, Response, Url, redirect};
+use reqwest::{Client, ClientBuilder, Method, RequestBuilder, Response, Url, redirect};
 use sightline_channels::outbox::Blame;
+use sightline_channels::sending::api::{Network, send_by_function, send_to_vendor};
+use sightline_channels::sending::tokens::Tokens;
 use sightline_channels::sending::{HttpSender, Request, Requests, Transport, cut, fail_permanently};
 use sightline_channels::types::ChannelType;
 use sightline_macros::boxed;
@@ -28,6 +31,7 @@ use sightline_types::hex::encode_hex;
 use tokio::sync::OnceCell;
 use tracing::warn;
 
+use self::api::{Caller, Connections};
 use self::guard::{Guard, Refused};
 use crate::jobs::microseconds;
 
@@ -42,13 +46,16 @@ const SUMMARY_BYTES_MAX: usize = 4000;
 pub struct Outbound {
     guard: Guard,
     /// Made when it is first needed: it reads the system's certificates.
+    tls: Arc<OnceCell<rustls::ClientConfig>>,
     http: Arc<OnceCell<Client>>,
+    connections: Arc<Connections>,
+    tokens: Arc<Tokens>,
 }
 
 impl Outbound {
     /// One that reaches these private ranges too.
     pub fn allowing(ranges: &[IpNet]) -> Outbound {
-        Outbound { guard: Guard(ranges.into()), http: Arc::default() }
+        Outbound { guard: Guard(ranges.into()), ..Outbound::default() }
     }
 
     /// Makes an attempt, and answers the status that the other side has said. `now_us` goes into signatures.
@@ -58,6 +65,8 @@ impl Outbound {
     #[boxed]
     pub async fn send(&self, delivery: &Delivery, now_us: i64) -> Result<Option<u16>, Failure> {
         let Delivery { channel, message, .. } = delivery;
+        let exchange = Caller { outbound: self, timeout: timeout_of(channel), now_us };
+        let network = Network::new(&exchange, &self.tokens, now_us);
         let sent = match ChannelType::find(channel.object.of_type()).map(|found| found.transport) {
             Some(Transport::Log) => {
                 warn!(database = message.fields["database"].as_str(), id = message.id, subject = ?message.subject, text = ?message.text, "notification");
@@ -65,6 +74,8 @@ impl Outbound {
             }
             Some(Transport::Smtp) => Box::pin(mail::send(&self.guard, delivery)).await,
             Some(Transport::Http(sender)) => Box::pin(self.post_all(sender, delivery, now_us)).await,
+            Some(Transport::Vendor(vendor)) => send_to_vendor(vendor, delivery, &network).await,
+            Some(Transport::Function) => send_by_function(delivery, &network).await,
             None => Err(fail_permanently("the channel has an unknown type")),
         };
         sent.map_err(|failure| Failure {
@@ -148,23 +159,30 @@ impl Outbound {
 
     /// A request that can reach only what the guard allows.
     async fn build_request(&self, method: Method, url: Url) -> Result<RequestBuilder, Failure> {
-        // Names are checked when they are resolved; an address is not resolved.
-        if let Some(address) = url.host_str().and_then(|host| host.trim_matches(['[', ']']).parse().ok()) {
-            self.guard.check(address).map_err(|e| failure(&e))?;
-        }
+        self.check_host(&url)?;
         let client = self.http.get_or_try_init(|| async {
-            // reqwest's own verifier would refuse even plain HTTP on a system without certificates.
-            let mut tls = configure_tls().await?;
-            tls.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-            // A proxy or a redirect would go round the guard.
-            let client = Client::builder()
-                .tls_backend_preconfigured(tls)
-                .no_proxy()
-                .redirect(redirect::Policy::none())
-                .dns_resolver(Arc::new(self.guard.clone()));
-            client.user_agent(concat!("sightline/", env!("CARGO_PKG_VERSION"))).build().map_err(http_failure)
+            self.configure_client(&[b"h2", b"http/1.1"]).await?.build().map_err(http_failure)
         });
         Ok(client.await?.request(method, url))
+    }
+
+    /// Names are checked when they are resolved; an address is not resolved.
+    fn check_host(&self, url: &Url) -> Result<(), Failure> {
+        let address = url.host_str().and_then(|host| host.trim_matches(['[', ']']).parse().ok());
+        address.map_or(Ok(()), |address| self.guard.check(address).map_err(|e| failure(&e)))
+    }
+
+    async fn configure_client(&self, protocols: &[&[u8]]) -> Result<ClientBuilder, Failure> {
+        // reqwest's own verifier would refuse even plain HTTP on a system without certificates.
+        let mut tls = self.tls.get_or_try_init(configure_tls).await?.clone();
+        tls.alpn_protocols = protocols.iter().map(|name| name.to_vec()).collect();
+        // A proxy or a redirect would go round the guard.
+        Ok(Client::builder()
+            .tls_backend_preconfigured(tls)
+            .no_proxy()
+            .redirect(redirect::Policy::none())
+            .dns_resolver(Arc::new(self.guard.clone()))
+            .user_agent(concat!("sightline/", env!("CARGO_PKG_VERSION"))))
     }
 }
 
@@ -220,6 +238,9 @@ fn shown(of: &Endpoint, error: &str) -> String {
 
 /// A digest of what a receiver counts its rate limit by: the URL with its credentials. None for a channel without a URL.
 pub(crate) fn digest_address(channel: &Endpoint) -> Option<String> {
+    if let Some(vendor) = ChannelType::find_vendor(channel.object.of_type()) {
+        return Some(vendor.digest_account(channel));
+    }
     let mut url = Url::parse(channel.reveal("url")?).ok()?;
     url.set_fragment(None);
     let address = format!("{url} {:?} {:?}", channel.reveal("authorization"), channel.reveal("routing_key"));

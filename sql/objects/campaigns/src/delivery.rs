@@ -306,7 +306,7 @@ impl Sender {
             redirect_links(&self.database, snapshot, campaign, message, &mut rendered)?;
         }
         let channel = Endpoint::open(&self.database.options.secret_key, snapshot, channel)?;
-        Ok(Delivery::new(channel, rendered, self.tenure.clone(), self.tenant))
+        Ok(Delivery::new(channel, rendered, self.tenure.clone(), self.tenant).with_database(&self.database))
     }
 }
 

@@ -6,18 +6,20 @@ use futures::future::BoxFuture;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::history;
 use sightline_context::catalog::rows::Value;
-use sightline_context::object::options::{Omitted, OptionSpec, SWITCH, Takes, unknown};
+use sightline_context::object::options::{Omitted, OptionSpec, SWITCH, Takes, invalid, unknown};
 use sightline_context::object::{Object, find};
 use sightline_context::query::QueryContext;
 use sightline_lifecycle::dump::{DumpedState, Restored};
 use sightline_lifecycle::erasure::PersonalData;
 use sightline_lifecycle::kind::{BASE_LEVEL, KindSpec, ObjectHandler, RestorePause, require_clause};
+use sightline_lifecycle::statement::restore::record_reads;
 use sightline_lifecycle::statement::{ExecuteOptions, return_rows, run_common};
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_storage::catalog::{ObjectDef, TenantCatalog};
 use sightline_storage::cluster::{CONSOLE_LEVEL, DELIVERIES_LEVEL};
 use sightline_syntax::parser::object::{ObjectStatement, Verb};
+use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType;
@@ -26,8 +28,9 @@ use crate::attachment::Figure;
 use crate::links;
 use crate::outbox::files::MailOrder;
 use crate::outbox::{Notification, Outbox};
+use crate::sending::Transport;
 use crate::subscribers::DOMAINS;
-use crate::types::{ChannelType, TYPES};
+use crate::types::{ChannelType, TYPES, function};
 
 /// The options common to all channel types. A type may override a default.
 const OPTIONS: &[OptionSpec] = &[
@@ -59,7 +62,20 @@ impl ObjectHandler for ChannelHandler {
         if signs && !(has("dkim_key") && has("dkim_selector")) {
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "DKIM needs both dkim_key and dkim_selector"));
         }
-        Ok(())
+        check_vendor_recipients(object)
+    }
+
+    fn check_query(&self, ctx: &QueryContext, channel: &mut Object) -> Result<Arc<[Column]>> {
+        Arc::make_mut(&mut channel.def).reads.clear();
+        if channel.of_type() == function::TYPE.name {
+            function::check_functions(ctx, channel)?;
+        }
+        Ok(Arc::default())
+    }
+
+    fn recover_reads(&self, ctx: &QueryContext, channel: &mut Object) -> Result<bool> {
+        let query = (channel.of_type() == function::TYPE.name).then(|| function::write_stored_query(channel));
+        record_reads(ctx, channel, query.transpose()?.as_slice())
     }
 
     fn find_feature_level(&self, channel: &Object) -> u32 {
@@ -171,6 +187,18 @@ async fn queue_message(
     });
     session.apply(allowed, outbox.finish()?)?;
     Ok(id.into())
+}
+
+/// A vendor's request has the address in its path, or without its punctuation, so each must be well-formed.
+fn check_vendor_recipients(channel: &Object) -> Result<()> {
+    let found = ChannelType::find(channel.of_type()).filter(|found| matches!(found.transport, Transport::Vendor(_)));
+    let Some(addressing) = found.and_then(|found| found.addressing.as_ref()) else { return Ok(()) };
+    let mut all = channel.option("recipients").unwrap_or_default().split(',').map(str::trim);
+    match all.find(|to| !to.is_empty() && !(addressing.is_address)(to)) {
+        Some(to) => Err(invalid("recipients", to)
+            .hint(format!("It takes addresses of a channel of type {}, with commas between them.", channel.of_type()))),
+        None => Ok(()),
+    }
 }
 
 fn lacks_recipients(channel: &Object) -> bool {

@@ -13,8 +13,8 @@ mod retired;
 mod sample;
 
 use std::collections::HashSet;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -43,6 +43,7 @@ use crate::attachment::{Figure, draw_attachment};
 use crate::links;
 use crate::secret::Endpoint;
 use crate::template::{Excerpt, Message, Wording, language};
+use crate::types::ChannelType;
 
 pub use self::addressee::Addressee;
 pub(crate) use self::addressee::load_sending_error;
@@ -184,7 +185,9 @@ pub struct Delivery {
     /// The tenure that recorded the attempt.
     pub tenure: Tenure,
     pub files: Vec<MailFile>,
-    tenant: TenantId,
+    pub(crate) tenant: TenantId,
+    /// Where the functions of a channel run.
+    pub(crate) database: Weak<Database>,
     key: RecordKey,
     figure: Option<Figure>,
     /// Why the message goes without its figure.
@@ -193,7 +196,7 @@ pub struct Delivery {
 }
 
 /// Why an attempt has failed.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Failure {
     pub error: String,
     /// The HTTP or SMTP status.
@@ -207,7 +210,7 @@ pub struct Failure {
     pub blame: Blame,
 }
 
-/// What a permanent failure is about.
+/// What a failure is about.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Blame {
     /// This message, as far as is known.
@@ -566,10 +569,9 @@ fn attempt_of(
     notification.addressee.iter().for_each(|addressee| addressee.adapt_channel(&mut channel));
     notification.sample.iter().for_each(|sample| address_channel(&mut channel, Some(&sample.to)));
     // A link would make an SMS several.
-    let sender = snapshot
-        .catalog
-        .object(ObjectId(notification.object))
-        .filter(|_| notification.event.is_some() && !channel.is_gateway());
+    let is_short = channel.is_gateway() || ChannelType::find_vendor(channel.of_type()).is_some();
+    let sender =
+        snapshot.catalog.object(ObjectId(notification.object)).filter(|_| notification.event.is_some() && !is_short);
     let url = notification.url.clone().or_else(|| write_console_url(database, snapshot, sender?, &[]));
     let wording = Wording::new(&snapshot.catalog, &channel, &tenant_name(database, tenant), &notification, url);
     let message = match &notification.sample {
@@ -598,6 +600,7 @@ fn attempt_of(
                 files: Vec::new(),
                 tenure: tenure.clone(),
                 tenant,
+                database: Arc::downgrade(database),
             }));
         }
         (Err(error), _) => (error, true),

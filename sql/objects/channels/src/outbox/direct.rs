@@ -1,6 +1,9 @@
 //! Deliveries from senders that have their own queue, such as campaigns.
 
+use std::sync::{Arc, Weak};
+
 use parking_lot::Mutex;
+use sightline_context::database::Database;
 use sightline_context::object::Object;
 use sightline_lifecycle::record::{put_state, state};
 use sightline_storage::cluster::Tenure;
@@ -28,11 +31,18 @@ impl Delivery {
             wording: Wording::default(),
             tenure,
             tenant,
+            database: Weak::new(),
             figure: None,
             drawing_error: None,
             files: Vec::new(),
             runs: Vec::new(),
         }
+    }
+
+    /// Lets it call the functions of its channel.
+    #[must_use]
+    pub fn with_database(self, database: &Arc<Database>) -> Delivery {
+        Delivery { database: Arc::downgrade(database), ..self }
     }
 }
 

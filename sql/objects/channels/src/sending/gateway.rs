@@ -15,6 +15,8 @@ use crate::types::{AUTHORIZATION, EXPECT_TEXT, IDEMPOTENT, RETRY_TEXT, URL};
 /// Substrings of the codes by which SMS gateways report overload or rate limiting.
 const TRANSIENT_GATEWAY_CODES: [&str; 5] =
     ["LIMIT_CONTROL", "Throttling", "LimitExceeded", "SYSTEM_ERROR", "InternalError"];
+/// WhatsApp's codes for rate limits and outages. Some come with status 400.
+pub(crate) const WHATSAPP_BUSY_CODES: [i64; 6] = [80_007, 130_429, 131_016, 131_056, 131_057, 133_004];
 const PHONE_NUMBER_BYTES_MAX: usize = 64;
 /// For an OpenID, a topic or the token of a device.
 const DEVICE_ID_BYTES_MAX: usize = 1024;
@@ -23,10 +25,8 @@ const DEVICE_ID_BYTES_MAX: usize = 1024;
 pub(crate) const PHONE_OPTIONS: &[OptionSpec] =
     &list_options("1600", r#"{"to": {{ to | tojson }}, "text": {{ text | tojson }}}"#);
 
-pub(crate) const SENDER: HttpSender = HttpSender {
-    read_body: |by_status, body| find_rejection(body).filter(|_| by_status == Verdict::Delivered),
-    ..HttpSender::new(|delivery, _| Box::pin(prepare(delivery)))
-};
+pub(crate) const SENDER: HttpSender =
+    HttpSender { read_body, ..HttpSender::new(|delivery, _| Box::pin(prepare(delivery))) };
 
 /// The options of a gateway, with the defaults of two of them.
 pub(crate) const fn list_options(max_length: &'static str, request: &'static str) -> [OptionSpec; 9] {
@@ -89,7 +89,15 @@ async fn prepare(delivery: &Delivery) -> Result<Requests<'_>, Failure> {
     Ok(Requests::Each { recipients, build: Box::new(build) })
 }
 
-/// Recognises the rejections of Alibaba Cloud and Tencent Cloud, and an explicit `"success": false`.
+fn read_body(by_status: Verdict, body: &str) -> Option<Verdict> {
+    let code = serde_json::from_str::<Value>(body).ok()?["error"]["code"].as_i64();
+    if code.is_some_and(|code| WHATSAPP_BUSY_CODES.contains(&code)) {
+        return Some(Verdict::Retry);
+    }
+    find_rejection(body).filter(|_| by_status == Verdict::Delivered)
+}
+
+/// Recognises the rejections of Alibaba Cloud, Tencent Cloud, Expo and Vonage, and an explicit `"success": false`.
 pub(crate) fn find_rejection(body: &str) -> Option<Verdict> {
     let answer: Value = serde_json::from_str(body).ok()?;
     let is_alibaba =
@@ -100,6 +108,25 @@ pub(crate) fn find_rejection(body: &str) -> Option<Verdict> {
     match answer["Code"].as_str().filter(is_alibaba).or(tencent).filter(|code| !code.eq_ignore_ascii_case("ok")) {
         Some(code) if TRANSIENT_GATEWAY_CODES.iter().any(|part| code.contains(part)) => Some(Verdict::Retry),
         Some(_) => Some(Verdict::Rejected),
-        None => ["success", "ok"].iter().any(|name| answer[name] == false).then_some(Verdict::Rejected),
+        None if ["success", "ok"].iter().any(|name| answer[name] == false) => Some(Verdict::Rejected),
+        None => find_expo_rejection(&answer).or_else(|| find_vonage_rejection(&answer)),
+    }
+}
+
+/// Expo answers one message with a ticket, and a list with a list.
+fn find_expo_rejection(answer: &Value) -> Option<Verdict> {
+    let ticket = answer["data"].get(0).unwrap_or(&answer["data"]);
+    let is_busy = ticket["details"]["error"] == "MessageRateExceeded";
+    (ticket["status"] == "error").then_some(if is_busy { Verdict::Retry } else { Verdict::Rejected })
+}
+
+/// Other gateways have `messages[0].status` too, with other meanings, but no `error-text`.
+fn find_vonage_rejection(answer: &Value) -> Option<Verdict> {
+    let first = &answer["messages"][0];
+    match first["status"].as_str().filter(|_| first["error-text"].is_string() || !answer["message-count"].is_null())? {
+        "0" => None,
+        // Throttled, and an internal error.
+        "1" | "5" => Some(Verdict::Retry),
+        _ => Some(Verdict::Rejected),
     }
 }

@@ -1,13 +1,18 @@
 //! Sending code shared by the channel types: the form of a request, and the classification of responses. Many services
 //! reject a message with status 200.
 
+pub mod api;
 pub(crate) mod chat;
 pub(crate) mod gateway;
 pub(crate) mod shorten;
+pub(crate) mod signing;
+pub mod tokens;
+pub mod vendor;
 
 use futures::future::BoxFuture;
 use sightline_context::object::Object;
 
+use self::vendor::Vendor;
 use crate::outbox::{Delivery, Failure};
 use crate::secret::Endpoint;
 use crate::template::Message;
@@ -18,6 +23,9 @@ pub enum Transport {
     Log,
     Smtp,
     Http(HttpSender),
+    Vendor(Vendor),
+    /// The requests that a user's function returns.
+    Function,
 }
 
 /// Builds the requests of a type of channel, and reads its responses.
@@ -114,7 +122,7 @@ pub fn fail_permanently(error: impl ToString) -> Failure {
 }
 
 /// Converts the panic of a rendering task into a failure.
-fn report_panic(error: &tokio::task::JoinError) -> Failure {
+pub(crate) fn report_panic(error: &tokio::task::JoinError) -> Failure {
     Failure { error: error.to_string(), ..Failure::default() }
 }
 

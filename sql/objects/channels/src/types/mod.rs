@@ -1,25 +1,34 @@
 //! The types of channels. Each is one file with its options and, if it uses HTTP, its sender. Default rate limits are those
 //! that vendors document.
 
+mod alibaba_sms;
+mod apns;
 mod dingtalk;
 mod email;
+mod fcm;
 mod feishu;
+pub(crate) mod function;
 mod log;
 mod pagerduty;
 mod push;
 mod slack;
 mod sms;
 mod teams;
+mod tencent_sms;
 mod webhook;
 mod wechat;
+mod wechat_template;
 mod wecom;
 mod whatsapp;
+mod whatsapp_cloud;
 
 use sightline_context::object::options::{Omitted, OptionSpec, SWITCH, Takes};
 use sightline_lifecycle::kind::BASE_LEVEL;
+use sightline_storage::cluster::OUTPUTS_LEVEL;
 
 use crate::markup::Markup;
 use crate::sending::Transport;
+use crate::sending::vendor::Vendor;
 
 /// In the order of the hint that lists them.
 pub(crate) const TYPES: &[ChannelType] = &[
@@ -36,6 +45,13 @@ pub(crate) const TYPES: &[ChannelType] = &[
     whatsapp::TYPE,
     wechat::TYPE,
     push::TYPE,
+    alibaba_sms::TYPE,
+    tencent_sms::TYPE,
+    whatsapp_cloud::TYPE,
+    wechat_template::TYPE,
+    fcm::TYPE,
+    apns::TYPE,
+    function::TYPE,
 ];
 
 pub const URL: OptionSpec = ("url", Takes::Url, Omitted::Refused);
@@ -70,6 +86,25 @@ impl ChannelType {
     /// A type that needs no address, and whose receiver shows text as it is.
     const fn new(name: &'static str, options: &'static [OptionSpec], transport: Transport) -> ChannelType {
         ChannelType { name, transport, addressing: None, options, feature_level: BASE_LEVEL, choose_markup: |_| None }
+    }
+
+    const fn of_vendor(
+        name: &'static str,
+        options: &'static [OptionSpec],
+        addressing: Addressing,
+        vendor: Vendor,
+    ) -> ChannelType {
+        let transport = Transport::Vendor(vendor);
+        ChannelType {
+            addressing: Some(addressing),
+            feature_level: OUTPUTS_LEVEL,
+            ..ChannelType::new(name, options, transport)
+        }
+    }
+
+    /// The vendor whose API a type speaks, if any.
+    pub fn find_vendor(name: &str) -> Option<Vendor> {
+        if let Transport::Vendor(vendor) = ChannelType::find(name)?.transport { Some(vendor) } else { None }
     }
 
     pub fn find(name: &str) -> Option<&'static ChannelType> {
