@@ -19,6 +19,12 @@ export interface Channel extends QualifiedName {
 }
 
 const CHATS = ["slack", "teams", "wecom", "dingtalk", "feishu"];
+const SECRETS = [
+  "password", "authorization", "routing_key", "sign_secret", "dkim_key", "access_key_secret", "secret_key", "access_token", "app_secret", "service_account", "private_key",
+];
+/** A password field would drop the line breaks of these. */
+const KEY_FILES = ["dkim_key", "service_account", "private_key"];
+const OF_VENDORS: Option[] = ["parameters", "recipients", "url"];
 
 /** The required options of each type, and its others. */
 const OPTIONS: Record<string, [Option[], Option[]]> = {
@@ -31,12 +37,22 @@ const OPTIONS: Record<string, [Option[], Option[]]> = {
   whatsapp: [["url"], ["recipients", "authorization"]],
   wechat: [["url"], ["recipients", "authorization"]],
   push: [["url"], ["recipients", "authorization"]],
+  alibaba_sms: [["access_key_id", "access_key_secret", "sign_name", "template_id"], OF_VENDORS],
+  tencent_sms: [["secret_id", "secret_key", "app_id", "template_id"], ["sign_name", "region", ...OF_VENDORS]],
+  whatsapp_cloud: [["phone_number_id", "access_token"], ["template_id", "template_language", ...OF_VENDORS]],
+  wechat_template: [["app_id", "app_secret", "template_id"], OF_VENDORS],
+  fcm: [["service_account"], OF_VENDORS],
+  apns: [["team_id", "key_id", "private_key", "topic"], OF_VENDORS],
+  function: [["url", "request_function"], ["response_function", "authorization", "sign_secret"]],
   log: [[], []],
 };
 
 const DKIM: Option[] = ["dkim_selector", "dkim_domain", "dkim_key"];
 
-const PLACEHOLDERS: Partial<Record<Option, string>> = { host: "smtp.example.com", sender: "shop@example.com", delivery_domains: "example.com", url: "https://", rate_limit: "20/min" };
+const PLACEHOLDERS: Partial<Record<Option, string>> = {
+  host: "smtp.example.com", sender: "shop@example.com", delivery_domains: "example.com", url: "https://", rate_limit: "20/min",
+  region: "ap-guangzhou", template_language: "en_US", parameters: '{"name": {{ subject }}}',
+};
 const CHOICES: Partial<Record<Option, [string, string][]>> = {
   tls: [["starttls", "STARTTLS"], ["implicit", "TLS"], ["none", ""]],
   locale: [["en", "English"], ["zh-CN", "简体中文"]],
@@ -53,7 +69,7 @@ export function ChannelDialog({ channel, onClose, onSaved }: { channel?: Channel
   const keys = type === "email" ? [...usual, ...DKIM] : usual;
   const isStoredSecret = (key: string): boolean => stored[key]?.startsWith("SECRET ") ?? false;
   const isSecret = (key: string): boolean => (
-    isStoredSecret(key) || ["password", "authorization", "routing_key", "sign_secret", "dkim_key"].includes(key) || (key === "url" && CHATS.includes(type))
+    isStoredSecret(key) || SECRETS.includes(key) || (key === "url" && CHATS.includes(type))
   );
   const readValue = (key: string): string => typed[key] ?? (isSecret(key) ? "" : (stored[key] ?? ""));
 
@@ -83,10 +99,11 @@ export function ChannelDialog({ channel, onClose, onSaved }: { channel?: Channel
     const choices = CHOICES[key]?.map(([value, label]) => [value, label || words.none] as const);
     if (choices) return <SelectField key={key} {...field} options={[["", words.byDefault], ...choices]} />;
     const hint = isStoredSecret(key) ? words.keepSecret : isSecret(key) ? words.secretHint : key === "recipients" ? words.recipientsHint : undefined;
-    // A password field would drop the line breaks of a key.
-    if (key === "dkim_key") return <TextAreaField key={key} {...field} hint={hint} isCode />;
+    if (KEY_FILES.includes(key)) return <TextAreaField key={key} {...field} hint={hint} isCode />;
+    const hasDefault = key === "url" && !required.includes(key);
+    const placeholder = hasDefault ? words.byDefault : key === "parameters" && type === "tencent_sms" ? "[{{ subject }}]" : PLACEHOLDERS[key];
     return (
-      <TextField key={key} {...field} hint={hint} placeholder={PLACEHOLDERS[key]} required={required.includes(key) && !isStoredSecret(key)}
+      <TextField key={key} {...field} hint={hint} placeholder={placeholder} required={required.includes(key) && !isStoredSecret(key)}
         type={isSecret(key) ? "password" : "text"} autocomplete={isSecret(key) ? "new-password" : "off"} />
     );
   };

@@ -16,7 +16,7 @@ import { zh } from "./zh.ts";
 
 const t = defineMessages(en, zh);
 
-const ADDRESSED = ["email", "sms", "whatsapp", "wechat", "push"];
+const ADDRESSED = ["email", "sms", "whatsapp", "wechat", "push", "alibaba_sms", "tencent_sms", "whatsapp_cloud", "wechat_template", "fcm", "apns"];
 const FORMATS = [["pdf", "PDF"], ["xlsx", "Excel"], ["csv", "CSV"]] as const;
 // Ending a subscription would leave the incident of an alert open at a webhook or at PagerDuty. Without CREATE, a role needs listed domains.
 const CHANNELS = `
