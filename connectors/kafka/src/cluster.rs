@@ -1,4 +1,4 @@
-//! The brokers of one reader: a pool of connections, and the requests that first have to find their broker.
+//! The brokers of one reader or producer: a pool of connections, and the requests that first have to find their broker.
 
 use std::collections::BTreeMap;
 
@@ -62,7 +62,7 @@ impl Cluster {
     }
 
     /// Returns the response of the first broker that can be reached.
-    async fn send_to_any<R: Request>(&self, request: &R) -> Result<(Address, R::Response)> {
+    pub(crate) async fn send_to_any<R: Request>(&self, request: &R) -> Result<(Address, R::Response)> {
         let contacts = self.contacts.lock().clone();
         let mut first_error = None;
         for address in contacts {
@@ -76,8 +76,13 @@ impl Cluster {
     }
 
     pub(crate) async fn fetch_metadata(&self) -> Result<Metadata> {
+        self.request_metadata(false).await
+    }
+
+    /// With `may_create`, brokers that create topics on demand do so.
+    pub(crate) async fn request_metadata(&self, may_create: bool) -> Result<Metadata> {
         let topic = &self.settings.topic;
-        let (responder, metadata) = self.send_to_any(&messages::build_metadata_request(topic)).await?;
+        let (responder, metadata) = self.send_to_any(&messages::build_metadata_request(topic, may_create)).await?;
         let mut contacts = vec![responder];
         for address in self.settings.brokers.iter().chain(metadata.brokers.values().take(FALLBACK_BROKERS_MAX)) {
             if !contacts.contains(address) {

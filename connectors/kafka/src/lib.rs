@@ -1,4 +1,5 @@
 //! The Kafka connector: reads the committed messages of all partitions of a topic, without joining a consumer group.
+//! `producer` writes to a topic.
 //!
 //! `fetcher` requests record batches from the leaders, `backlog` decodes them into rows, and `reader` combines the two.
 //! Requests are encoded by kafka-protocol. Responses are parsed in `messages`, because that library allocates
@@ -15,6 +16,7 @@ mod messages;
 mod partition;
 mod piece;
 mod position;
+mod producer;
 mod reader;
 mod records;
 mod sasl;
@@ -30,6 +32,7 @@ use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
 use crate::piece::Piece;
+pub use crate::producer::Producer;
 use crate::reader::TopicReader;
 use crate::settings::Settings;
 

@@ -60,7 +60,7 @@ pub(crate) fn check_code(code: i16, subject: &str) -> Result<()> {
     Err(Error::new(state, format!("the broker reported {error} for {subject}")))
 }
 
-fn copy_text(text: &str) -> StrBytes {
+pub(crate) fn copy_text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_string())
 }
 
@@ -74,7 +74,7 @@ fn read_address(input: &mut Input) -> Result<Address> {
 }
 
 /// Reads the partitions of the only topic of a response.
-fn read_partitions<T>(input: &mut Input, read: impl FnMut(&mut Input) -> Result<T>) -> Result<Vec<T>> {
+pub(crate) fn read_partitions<T>(input: &mut Input, read: impl FnMut(&mut Input) -> Result<T>) -> Result<Vec<T>> {
     input.enter_only_element()?;
     input.read_string()?;
     input.read_array(read)
@@ -140,9 +140,9 @@ impl Metadata {
     }
 }
 
-pub(crate) fn build_metadata_request(topic: &str) -> MetadataRequest {
+pub(crate) fn build_metadata_request(topic: &str, may_create: bool) -> MetadataRequest {
     let topic = MetadataRequestTopic::default().with_name(Some(TopicName(copy_text(topic))));
-    MetadataRequest::default().with_topics(Some(vec![topic])).with_allow_auto_topic_creation(false)
+    MetadataRequest::default().with_topics(Some(vec![topic])).with_allow_auto_topic_creation(may_create)
 }
 
 impl Request for MetadataRequest {

@@ -1,4 +1,4 @@
-//! The options of a Kafka source.
+//! The options of a Kafka source, and those that a producer shares with it.
 
 use std::fmt;
 
@@ -65,16 +65,29 @@ pub(crate) struct Login {
 impl Settings {
     pub(crate) fn parse(spec: &SourceSpec) -> Result<Settings> {
         let options = &spec.options;
+        let connection = Settings::parse_connection(options)?;
+        let group = options.get("group_id");
+        if group.is_some_and(|group| !(1..=NAME_BYTES_MAX).contains(&group.len())) {
+            return Err(refuse_option("group_id", "1 to 249 bytes long"));
+        }
+        Ok(Settings {
+            starts_at_latest: options.choose("start", &["earliest", "latest"])? == Some("latest"),
+            group: group.map(str::to_string),
+            on_null: parse_on_null(spec)?,
+            has_integer_keys: options.choose("key_format", &["auto", "integer", "registry"])? == Some("integer"),
+            skips_gaps: options.choose("on_gap", &["pause", "skip"])? == Some("skip"),
+            ..connection
+        })
+    }
+
+    /// Reads only how to reach the topic.
+    pub(crate) fn parse_connection(options: &Options) -> Result<Settings> {
         let brokers = options.require("brokers")?.split(',').map(Address::parse).collect::<Option<Vec<_>>>();
         let brokers = brokers.ok_or_else(|| refuse_option("brokers", "a comma-separated list of host:port"))?;
         let topic = options.require("topic")?;
         let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
         if !(1..=NAME_BYTES_MAX).contains(&topic.len()) || !topic.bytes().all(is_legal) {
             return Err(refuse_option("topic", "1 to 249 letters, digits, dots, underscores and hyphens"));
-        }
-        let group = options.get("group_id");
-        if group.is_some_and(|group| !(1..=NAME_BYTES_MAX).contains(&group.len())) {
-            return Err(refuse_option("group_id", "1 to 249 bytes long"));
         }
         let login = parse_login(options)?;
         // A password travels unencrypted only on request.
@@ -85,11 +98,11 @@ impl Settings {
         Ok(Settings {
             brokers,
             topic: topic.to_string(),
-            starts_at_latest: options.choose("start", &["earliest", "latest"])? == Some("latest"),
-            group: group.map(str::to_string),
-            on_null: parse_on_null(spec)?,
-            has_integer_keys: options.choose("key_format", &["auto", "integer", "registry"])? == Some("integer"),
-            skips_gaps: options.choose("on_gap", &["pause", "skip"])? == Some("skip"),
+            starts_at_latest: false,
+            group: None,
+            on_null: OnNull::Reject,
+            has_integer_keys: false,
+            skips_gaps: false,
             tls,
             login,
         })

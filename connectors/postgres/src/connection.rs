@@ -47,6 +47,8 @@ pub(crate) struct Connection {
     cancel_key: Option<(i32, i32)>,
     is_busy: bool,
     is_utf8: bool,
+    is_writer: bool,
+    major_version: u32,
 }
 
 impl Connection {
@@ -65,6 +67,22 @@ impl Connection {
         let mut connection = Connection::open_reader(context, server).await?;
         connection.query(&format!("SELECT set_config(name, '0', true) {COPY_SETTINGS}")).await?;
         Ok(connection)
+    }
+
+    /// Opens a session in a transaction that may write.
+    pub(crate) async fn open_writer(context: &Context, server: &Options) -> Result<Connection> {
+        let mut connection = Connection::open(context, server, false).await?;
+        connection.is_writer = true;
+        connection.begin_writing().await?;
+        Ok(connection)
+    }
+
+    /// Starts a writer's next transaction. It keeps the role's search path, on which the user's triggers may rely.
+    pub(crate) async fn begin_writing(&mut self) -> Result<()> {
+        let settings = Vec::from_iter(SETTINGS.into_iter().filter(|setting| !setting.starts_with("search_path")));
+        let settings = settings.join("; SET LOCAL ");
+        let no_limits = format!("SELECT set_config(name, '0', true) {COPY_SETTINGS}");
+        self.query(&format!("BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL {settings}; {no_limits}")).await.map(drop)
     }
 
     /// Opens a session that accepts both SQL and replication commands.
@@ -103,6 +121,8 @@ impl Connection {
                 cancel_key: None,
                 is_busy: false,
                 is_utf8: false,
+                is_writer: false,
+                major_version: 0,
             };
             log_in(&mut connection, server, is_replication).await?;
             Ok::<_, Error>(connection)
@@ -113,6 +133,10 @@ impl Connection {
     /// Whether the database's encoding is UTF-8. The session's always is.
     pub(crate) fn is_utf8(&self) -> bool {
         self.is_utf8
+    }
+
+    pub(crate) fn get_major_version(&self) -> u32 {
+        self.major_version
     }
 
     /// Runs statements with a small result.
@@ -201,14 +225,14 @@ impl Connection {
             match tag {
                 b'E' => {
                     self.is_busy = false;
-                    return Err(self.server.redact(decode_error(&body)));
+                    return Err(self.server.redact(decode_error(&body, self.is_writer)));
                 }
                 b'K' => self.cancel_key = Some((fields.read_i32()?, fields.read_i32()?)),
-                b'S' => {
-                    if fields.read_string()? == "server_encoding" {
-                        self.is_utf8 = fields.read_string()? == "UTF8";
-                    }
-                }
+                b'S' => match fields.read_string()?.as_str() {
+                    "server_encoding" => self.is_utf8 = fields.read_string()? == "UTF8",
+                    "server_version" => self.major_version = parse_major_version(&fields.read_string()?),
+                    _ => {}
+                },
                 b'N' | b'A' => {}
                 _ => {
                     self.is_busy &= tag != b'Z';
@@ -229,6 +253,11 @@ impl Connection {
             _ => Err(report_too_large("a row")),
         }
     }
+}
+
+/// Of a text such as `15.4 (Debian)` or `19beta1`; 0 if it has none.
+fn parse_major_version(version: &str) -> u32 {
+    version.split(|c: char| !c.is_ascii_digit()).next().and_then(|digits| digits.parse().ok()).unwrap_or(0)
 }
 
 fn report_too_large(subject: &str) -> Error {

@@ -1,4 +1,4 @@
-//! The PostgreSQL connector: foreign tables, remote queries, and change capture through `pgoutput`.
+//! The PostgreSQL connector: foreign tables, remote queries, change capture through `pgoutput`, and the writes of sinks.
 //!
 //! It has its own small client (`connection`), because client libraries lack the replication protocol and allocate
 //! from unchecked lengths. Rows arrive as `DataRow` messages in text format, which need no unescaping.
@@ -11,6 +11,7 @@ mod login;
 mod message;
 mod pushdown;
 mod rows;
+mod sink;
 mod types;
 
 use async_trait::async_trait;
@@ -27,6 +28,7 @@ use sightline_types::error::{Error, Result};
 pub use crate::capture::fuzzing::check_message;
 use crate::connection::Connection;
 use crate::login::Endpoint;
+pub use crate::sink::{BatchHeader, Destination, TableWriter};
 
 const OPTIONS: &[OptionSpec] = &[
     OptionSpec::destination("host").required(),

@@ -95,7 +95,7 @@ impl Row {
 }
 
 /// Converts an `ErrorResponse`.
-pub(crate) fn decode_error(body: &[u8]) -> Error {
+pub(crate) fn decode_error(body: &[u8], is_writer: bool) -> Error {
     let mut fields = Fields(body);
     let (mut code, mut message, mut detail, mut hint) = (String::new(), String::new(), None, None);
     while let (Ok(kind), Ok(text)) = (fields.read_u8(), fields.read_string()) {
@@ -107,7 +107,8 @@ pub(crate) fn decode_error(body: &[u8]) -> Error {
             _ => {}
         }
     }
-    let mut error = Error::new(translate_code(&code), message).context("reported by the remote PostgreSQL server");
+    let mut error =
+        Error::new(translate_code(&code, is_writer), message).context("reported by the remote PostgreSQL server");
     if let Some(detail) = detail {
         error = error.detail(detail);
     }
@@ -118,7 +119,7 @@ pub(crate) fn decode_error(body: &[u8]) -> Error {
 }
 
 /// Replaces the codes that a client would take for the state of its own session, such as a shutdown or a cancel.
-fn translate_code(code: &str) -> SqlState {
+fn translate_code(code: &str, is_writer: bool) -> SqlState {
     if code.len() != 5 || !code.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return REMOTE_ERROR;
     }
@@ -126,6 +127,8 @@ fn translate_code(code: &str) -> SqlState {
         ("53300" | "57P03", _) => SqlState::UNABLE_TO_CONNECT,
         ("57P01" | "57P02", _) | (_, "08") => SqlState::CONNECTION_FAILURE,
         ("25006", _) | (_, "0A" | "21" | "22" | "28" | "3D" | "3F" | "42" | "54" | "55" | "P0") => SqlState::new(code),
+        // To a reader, a violated constraint would look like a bad row of its own.
+        (_, "23") if is_writer => SqlState::new(code),
         // A WAL segment was removed.
         ("58P01", _) => POSITION_LOST,
         _ => REMOTE_ERROR,

@@ -11,7 +11,7 @@ use crate::message::{Row, decode_error};
 pub fn check_message(input: &[u8]) {
     let outcome = match input {
         [b'D', body @ ..] => Row::decode(body).map(drop),
-        [b'E', body @ ..] => Err(decode_error(body)),
+        [b'E', body @ ..] => Err(decode_error(body, false)),
         [b'w', record @ ..] => convert_record(record),
         _ => return,
     };

@@ -4,7 +4,7 @@
 //! after that snapshot. Short extra sessions read what the stream omits: the defaults of new columns, tables
 //! that were dropped or left the publication, and changes of rows that are not logged (`baseline`).
 //!
-//! Tables are known by their OIDs (`relations`). One that cannot be followed is detached, and the receiver reads it anew (`copy`).
+//! Tables are known by their OIDs (`relations`). One that cannot be followed is detached, and the receiver copies it again (`copy`).
 
 mod baseline;
 mod columns;
