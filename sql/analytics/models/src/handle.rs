@@ -35,15 +35,19 @@ pub(crate) fn find_model(ctx: &QueryContext, path: &[String], name: &str) -> Res
     Ok(find_in(ctx, path, ObjectKind::Model, &split_name(name)?)?.remove(0))
 }
 
-/// Checks that the session's role has a privilege on a model, and returns the model's current version.
-pub(crate) fn authorize_model(ctx: &QueryContext, def: &ObjectDef, privilege: Privileges) -> Result<ModelState> {
+pub(crate) fn check_privilege(ctx: &QueryContext, def: &ObjectDef, privilege: Privileges) -> Result<()> {
     if let Some(schema) = ctx.snapshot.catalog.schema(def.schema) {
         authorize(&ctx.identity, Action::UseSchema(schema))?;
     }
     if !privileges::has(&ctx.identity, &privileges::Object::of(def), privilege) {
         return Err(denied(def.kind.noun(), &def.name));
     }
-    derived::check_session(ctx, def.id.0)?;
+    derived::check_session(ctx, def.id.0)
+}
+
+/// Checks that the session's role has a privilege on a model, and returns the version in use.
+pub(crate) fn authorize_model(ctx: &QueryContext, def: &ObjectDef, privilege: Privileges) -> Result<ModelState> {
+    check_privilege(ctx, def, privilege)?;
     ctx.mark_uncacheable();
     if let Some(table) = ctx.snapshot.catalog.model_table(def.id) {
         ctx.limits.0.inputs.add_table(table.id);

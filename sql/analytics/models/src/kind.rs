@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
 use sightline_context::database::Database;
-use sightline_context::object::Object;
 use sightline_context::object::options::POLICIES;
+use sightline_context::object::{Object, as_owner};
 use sightline_context::query::QueryContext;
 use sightline_lifecycle::dump::{DumpedState, FINISH_HINT, Restored, build_warning};
 use sightline_lifecycle::erasure::PersonalData;
@@ -18,19 +19,32 @@ use sightline_lifecycle::statement::query::plan_own_query;
 use sightline_lifecycle::work::{Work, Worked};
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
-use sightline_storage::cluster::ANALYSIS_LEVEL;
+use sightline_storage::cluster::{ANALYSIS_LEVEL, OUTPUTS_LEVEL};
 use sightline_syntax::parser::object::OptionValue;
 use sightline_types::column::Column;
 use sightline_types::error::Result;
+use sightline_types::ids::TableId;
 use sightline_types::object_kind::ObjectKind;
+use sightline_types::privileges::Privileges;
 
+use crate::handle::check_privilege;
+use crate::options::{count_kept_versions, find_pinned_version};
 use crate::stored::{self, ModelState, PARAMETERS};
+use crate::versions::{Version, Versions, publish, put_versions};
 use crate::{options, training};
 
 static HIDDEN_TABLES: [&HiddenTable; 1] = [&PARAMETERS];
 
-/// The name of its version in a dump.
+/// The name of its versions in a dump.
 const DUMPED_STATE: &str = "model";
+
+#[derive(Serialize, Deserialize)]
+struct DumpedVersions {
+    #[serde(flatten)]
+    current: ModelState,
+    #[serde(default)]
+    versions: Vec<Version>,
+}
 
 pub(crate) struct ModelHandler;
 
@@ -50,21 +64,39 @@ impl ObjectHandler for ModelHandler {
         require_clause(object.clauses.of_type.as_ref(), ObjectKind::Model, "TYPE").map(drop)
     }
 
-    fn find_feature_level(&self, _: &Object) -> u32 {
-        ANALYSIS_LEVEL
+    fn find_feature_level(&self, model: &Object) -> u32 {
+        if options::has_version_options(model) { OUTPUTS_LEVEL } else { ANALYSIS_LEVEL }
     }
 
     fn export_state(&self, ctx: &QueryContext, model: &Object) -> Result<DumpedState> {
-        Ok(DumpedState::new(DUMPED_STATE, ModelState::load(&ctx.snapshot, model.def.id)?))
+        let Versions { current, all, .. } = Versions::load(&ctx.snapshot, model.def.id)?;
+        let may_inspect = check_privilege(ctx, &model.def, Privileges::SELECT).is_ok();
+        // OIDs and the numbers of definitions mean nothing in another database.
+        let export = |Version { state, metrics, .. }| Version {
+            state,
+            metrics: metrics.filter(|_| may_inspect),
+            ..Version::default()
+        };
+        let versions = all.into_iter().map(export).collect();
+        Ok(DumpedState::new(DUMPED_STATE, current.map(|current| DumpedVersions { current, versions })))
     }
 
     /// Gives the model its signature, which views need at once, and an empty table for its parameters.
     fn import_state(&self, session: &mut Session, restored: &Restored<'_>) -> Result<()> {
         let (ctx, def) = (session.context()?, restored.def);
-        let training_id = uuid::Uuid::new_v4().simple().to_string();
-        let state = restored.state.read::<ModelState>(DUMPED_STATE)?;
-        let state = state.map(|state| put_state(&ctx.snapshot, def.id, &ModelState { training_id, ..state }));
-        session.apply(restored.allowed, PARAMETERS.create(&ctx, def)?.into_iter().chain(state).collect())?;
+        let mut ops = Vec::from_iter(PARAMETERS.create(&ctx, def)?);
+        if let Some(DumpedVersions { mut current, mut versions }) = restored.state.read(DUMPED_STATE)? {
+            if versions.len() > 1 || current.first_part > 0 {
+                ctx.meta.require_level(OUTPUTS_LEVEL)?;
+            }
+            for state in versions.iter_mut().map(|version| &mut version.state).chain([&mut current]) {
+                state.training_id = uuid::Uuid::new_v4().simple().to_string();
+            }
+            versions.sort_by_key(|version| version.state.version);
+            ops.push(put_state(&ctx.snapshot, def.id, &current));
+            ops.extend(put_versions(&ctx, def.id, &versions));
+        }
+        session.apply(restored.allowed, ops)?;
         if restored.is_partial {
             let text = format!("the parameters of model {} are not applied yet", restored.name);
             session.notice(build_warning(text, FINISH_HINT));
@@ -115,18 +147,29 @@ impl ObjectHandler for ModelHandler {
 async fn train_if_changed(session: &mut Session, change: Change<'_>) -> Result<()> {
     let (ctx, model) = (session.context()?, change.object);
     session.apply(change.allowed, Vec::from_iter(PARAMETERS.create(&ctx, &model.def)?))?;
+    if let Some(old) = change.old.filter(|old| old.def.reads != model.def.reads) {
+        let mut versions = Versions::load(&ctx.snapshot, model.def.id)?;
+        versions.record_tables(&ctx, &old.def);
+        session.apply(change.allowed, Vec::from_iter(put_versions(&ctx, model.def.id, &versions.all)))?;
+    }
+    let list_choices = |model| (find_pinned_version(model), count_kept_versions(model));
     let is_changed =
         change.has_new_query() || change.old.map(list_training_clauses) != Some(list_training_clauses(model));
     // Replacing a model always trains it, even with the same definition.
     if change.is_replacement || change.with_data && is_changed {
         refresh_now(session, model.def.id, Asked::FROM_SCRATCH).await?;
+    } else if change.old.is_some_and(|old| list_choices(old) != list_choices(model)) {
+        session.take_turn(TableId(model.def.id.0)).await?;
+        let mut steps = Steps::new(&as_owner(&*session.context()?, &model.def)?, &model.def);
+        Box::pin(publish(&mut steps, model, None)).await?;
+        steps.finish(session.transaction())?;
     }
     Ok(())
 }
 
 /// The type of a model, and the options that its training depends on.
 fn list_training_clauses(model: &Object) -> (&str, Vec<&(String, OptionValue)>) {
-    let mut options = Vec::from_iter(model.clauses.options.iter().filter(|(key, _)| key != POLICIES.0));
+    let mut options = Vec::from_iter(model.clauses.options.iter().filter(|(key, _)| options::is_training_option(key)));
     options.sort_by_key(|(key, _)| key);
     (model.of_type(), options)
 }

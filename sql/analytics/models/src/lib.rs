@@ -1,7 +1,7 @@
 //! CREATE MODEL: training, prediction and recommendations.
 //!
-//! A refresh of a model turns rows into parameters (`training`), and stores them as its next version ([`stored`]). `functions` turn
-//! parameters into predictions.
+//! A refresh of a model turns rows into parameters (`training`), and stores them as its next version ([`stored`], `versions`).
+//! `functions` turn parameters into predictions.
 
 mod cache;
 mod control;
@@ -16,11 +16,12 @@ pub mod stored;
 mod system;
 mod training;
 mod values;
+mod versions;
 
 use sightline_context::registry::{NodeState, Registry};
 use sightline_lifecycle::kind::register_kind;
 
-/// Registers models, their relation, their cache and their functions.
+/// Registers models, their relations, their cache and their functions.
 pub fn register(registry: &mut Registry) {
     register_kind(registry, &kind::ModelHandler);
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));

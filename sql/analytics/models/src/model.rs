@@ -3,6 +3,8 @@
 //! The bytes are a format number, the length of a JSON header as a little-endian `u64`, the header, and the large arrays of the
 //! model's type. A dump can supply any bytes, so decoding checks everything that prediction relies on.
 
+use std::collections::BTreeMap;
+
 use arrow::array::ArrayRef;
 use serde::{Deserialize, Serialize};
 use sightline_types::error::{Error, Result, SqlState};
@@ -67,10 +69,7 @@ impl Header {
 
 impl Model {
     pub(crate) fn decode(bytes: &[u8], signature: &Signature, control: &Control) -> Result<Model> {
-        let Some((&FORMAT, rest)) = bytes.split_first() else { return Err(damaged()) };
-        let (length, rest) = rest.split_first_chunk::<8>().ok_or_else(damaged)?;
-        let length = usize::try_from(u64::from_le_bytes(*length)).map_err(|_| damaged())?;
-        let (json, arrays) = rest.split_at_checked(length).ok_or_else(damaged)?;
+        let (json, arrays) = split_header(bytes).ok_or_else(damaged)?;
         let mut bytes = json.len() * JSON_EXPANSION + arrays.len() * 2;
         control.reserve(bytes)?;
         let header: Header = serde_json::from_slice(json).map_err(|e| damaged().source(e))?;
@@ -118,6 +117,21 @@ impl Model {
             Estimator::Factorization(_) => Err(damaged()),
         }
     }
+}
+
+fn split_header(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (length, rest) = bytes.strip_prefix(&[FORMAT])?.split_first_chunk::<8>()?;
+    rest.split_at_checked(usize::try_from(u64::from_le_bytes(*length)).ok()?)
+}
+
+/// Returns the metrics of a stored model by name, if it has any.
+pub(crate) fn read_metrics(bytes: &[u8]) -> Option<BTreeMap<String, Option<f64>>> {
+    #[derive(Deserialize)]
+    struct Evaluated {
+        evaluation: Evaluation,
+    }
+    let Evaluated { evaluation } = serde_json::from_slice(split_header(bytes)?.0).ok()?;
+    Some(evaluation.metrics.into_iter().map(|metric| (metric.name, metric.value)).collect())
 }
 
 pub(crate) fn damaged() -> Error {

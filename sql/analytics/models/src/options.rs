@@ -32,6 +32,10 @@ enum Domain {
 type OptionSpec = (&'static str, Domain, &'static str);
 
 const POLICIES: OptionSpec = ("policies", Domain::OneOf(&["caller", "owner"]), "caller");
+const VERSION: OptionSpec = ("version", Integer(1, u32::MAX), "");
+const KEEP_VERSIONS: OptionSpec = ("keep_versions", Integer(1, 100), "5");
+/// The options of all types. Training does not depend on them.
+const COMMON: [OptionSpec; 3] = [POLICIES, VERSION, KEEP_VERSIONS];
 const LABEL: OptionSpec = ("label", Name, "label");
 const HOLDOUT: OptionSpec = ("holdout", Number(0.0, 0.9), "0.2");
 const SEED: OptionSpec = ("seed", Integer(0, u32::MAX), "0");
@@ -123,6 +127,22 @@ impl Options {
     }
 }
 
+pub(crate) fn is_training_option(key: &str) -> bool {
+    COMMON.iter().all(|(name, ..)| *name != key)
+}
+
+pub(crate) fn has_version_options(model: &Object) -> bool {
+    model.option(VERSION.0).or(model.option(KEEP_VERSIONS.0)).is_some()
+}
+
+pub(crate) fn find_pinned_version(model: &Object) -> Option<i64> {
+    model.option(VERSION.0)?.parse().ok()
+}
+
+pub(crate) fn count_kept_versions(model: &Object) -> usize {
+    model.option(KEEP_VERSIONS.0).unwrap_or(KEEP_VERSIONS.2).parse().expect("the option is checked")
+}
+
 pub(crate) fn find_model_type(name: &str) -> Result<ModelType> {
     find_type(name).map(|(_, model_type, _)| model_type)
 }
@@ -135,14 +155,14 @@ fn find_type(name: &str) -> Result<(&'static str, ModelType, &'static [OptionSpe
 }
 
 pub(crate) fn list_options(model: &Object) -> Result<Vec<&'static str>> {
-    Ok(find_type(model.of_type())?.2.iter().chain([&POLICIES]).map(|(key, ..)| *key).collect())
+    Ok(find_type(model.of_type())?.2.iter().chain(&COMMON).map(|(key, ..)| *key).collect())
 }
 
 /// Fails with 22023 for an unknown type or option, and for a value outside of its domain.
 pub(crate) fn check_options(model: &Object, run_options: &[&str]) -> Result<()> {
     let (_, _, specs) = find_type(model.of_type())?;
     for (key, value) in &model.clauses.options {
-        let Some((_, domain, _)) = specs.iter().chain([&POLICIES]).find(|(name, ..)| name == key) else {
+        let Some((_, domain, _)) = specs.iter().chain(&COMMON).find(|(name, ..)| name == key) else {
             let mut valid: Vec<&str> = list_options(model)?;
             valid.extend(run_options);
             return Err(unknown(key, &valid));

@@ -3,6 +3,7 @@
 //! A version of a model is a record with its [`Signature`], which planning needs, and the rows of a hidden table with its
 //! parameters. Both change in one commit.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, BinaryArray, Int64Array, RecordBatch};
@@ -14,7 +15,7 @@ use sightline_context::object::{Object, as_owner};
 use sightline_context::query::QueryContext;
 use sightline_lifecycle::hidden_table::HiddenTable;
 use sightline_lifecycle::kind::require_query;
-use sightline_lifecycle::record::{put_state, state};
+use sightline_lifecycle::record::state;
 use sightline_lifecycle::refresh::steps::{Steps, named, start};
 use sightline_macros::boxed;
 use sightline_storage::catalog::{ObjectDef, TableDef};
@@ -24,7 +25,9 @@ use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType;
 
-/// The parameters of a model's current version, in parts.
+use crate::versions::publish;
+
+/// The parameters of a model's versions, in parts.
 pub(crate) static PARAMETERS: HiddenTable = HiddenTable {
     purpose: ObjectKind::Model.noun(),
     columns: &[("part", SqlType::BigInt), ("bytes", SqlType::Bytea)],
@@ -91,7 +94,7 @@ pub struct Signature {
     pub has_classes: bool,
 }
 
-/// The current version of a model. Dumps carry it, so a field may be added if it has a default, and is never renamed.
+/// A version of a model. Dumps carry it, so a field may be added if it has a default, and is never renamed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ModelState {
@@ -103,26 +106,48 @@ pub struct ModelState {
     pub rows: u64,
     /// The length of the parameters.
     pub bytes: u64,
+    /// The number of their first row in the hidden table.
+    pub first_part: u64,
     pub signature: Signature,
 }
 
 impl ModelState {
+    /// Returns the version in use.
+    ///
     /// # Errors
     /// XX001 if the record is damaged.
     pub fn load(snapshot: &TenantSnapshot, model: ObjectId) -> Result<Option<ModelState>> {
         state(snapshot, model)
     }
+
+    pub(crate) fn count_parts(&self) -> u64 {
+        self.bytes.div_ceil(PART_BYTES as u64)
+    }
+
+    pub(crate) fn list_parts(&self) -> Range<u64> {
+        self.first_part..self.first_part.saturating_add(self.count_parts())
+    }
+
+    /// A condition for its rows of the hidden table.
+    pub(crate) fn write_filter(&self) -> String {
+        let Range { start, end } = self.list_parts();
+        format!("part >= {start} AND part < {end}")
+    }
 }
 
-fn find_table(ctx: &QueryContext, def: &ObjectDef) -> Result<Arc<TableDef>> {
+pub(crate) fn find_table(ctx: &QueryContext, def: &ObjectDef) -> Result<Arc<TableDef>> {
     let table = ctx.snapshot.catalog.model_table(def.id).cloned();
     table.ok_or_else(|| Error::internal("the table of a model is missing"))
 }
 
 /// Whether a model's table has rows. It has none during a restore, and after one without data.
 pub(crate) fn has_parameters(snapshot: &TenantSnapshot, model: ObjectId) -> bool {
+    count_stored_parts(snapshot, model) > 0
+}
+
+pub(crate) fn count_stored_parts(snapshot: &TenantSnapshot, model: ObjectId) -> u64 {
     let table = snapshot.catalog.model_table(model).and_then(|table| snapshot.tables.get(&table.id));
-    table.is_some_and(|table| table.rows() > 0)
+    table.map_or(0, |table| table.rows())
 }
 
 /// Trains the next version of a model as its owner.
@@ -132,31 +157,15 @@ pub(crate) async fn train(ctx: &QueryContext, model: &Object) -> Result<Steps> {
     model.check_reads(&ctx, query)?;
     let mut steps = Steps::new(&ctx, def);
     steps.phase("training", None);
-    let TrainedModel { signature, parameters, rows, memory: _memory } =
-        Box::pin(crate::training::train_model(&ctx, model, query)).await?;
-    let before = ModelState::load(&ctx.snapshot, def.id)?;
-    if let Some(before) = &before {
-        check_readers(&ctx, def, &before.signature, &signature)?;
-    }
+    let trained = Box::pin(crate::training::train_model(&ctx, model, query)).await?;
     steps.phase("storing", None);
-    let table = find_table(&ctx, def)?;
-    steps.truncate(table.id)?;
-    steps.insert_rows(&table, split_parameters(&parameters)).await?;
-    let after = ModelState {
-        version: before.map_or(0, |before| before.version).saturating_add(1),
-        training_id: uuid::Uuid::new_v4().simple().to_string(),
-        trained_at: ctx.now_us,
-        rows,
-        bytes: parameters.len() as u64,
-        signature,
-    };
-    steps.note([put_state(&ctx.snapshot, def.id, &after)]);
-    steps.rows = rows;
+    Box::pin(publish(&mut steps, model, Some(&trained))).await?;
+    steps.rows = trained.rows;
     Ok(steps)
 }
 
 /// Refuses a version that would break a view or an object that uses the model.
-fn check_readers(ctx: &QueryContext, def: &ObjectDef, old: &Signature, new: &Signature) -> Result<()> {
+pub(crate) fn check_readers(ctx: &QueryContext, def: &ObjectDef, old: &Signature, new: &Signature) -> Result<()> {
     if *old == (Signature { model_type: old.model_type.clone(), ..new.clone() }) {
         return Ok(());
     }
@@ -171,11 +180,12 @@ fn check_readers(ctx: &QueryContext, def: &ObjectDef, old: &Signature, new: &Sig
         .hint("Drop that first, and create it again afterwards."))
 }
 
-fn split_parameters(parameters: &[u8]) -> Vec<Vec<ArrayRef>> {
+pub(crate) fn split_parameters(parameters: &[u8], first_part: u64) -> Vec<Vec<ArrayRef>> {
     let mut batches = Vec::new();
-    for (first, bytes) in (0..).step_by(PARTS_PER_BATCH).zip(parameters.chunks(PART_BYTES * PARTS_PER_BATCH)) {
+    for (first, bytes) in (first_part..).step_by(PARTS_PER_BATCH).zip(parameters.chunks(PART_BYTES * PARTS_PER_BATCH)) {
         let parts = bytes.chunks(PART_BYTES);
-        let numbers: ArrayRef = Arc::new(Int64Array::from_iter_values((first..).take(parts.len())));
+        let numbers: ArrayRef =
+            Arc::new(Int64Array::from_iter_values((first..).take(parts.len()).map(u64::cast_signed)));
         batches.push(vec![numbers, Arc::new(BinaryArray::from_iter_values(parts))]);
     }
     batches
@@ -193,23 +203,24 @@ pub async fn read_parameters(ctx: &Arc<QueryContext>, def: &ObjectDef, state: &M
     };
     let table = find_table(ctx, def)?;
     let length = usize::try_from(state.bytes).map_err(|_| missing())?;
-    let parts = length.div_ceil(PART_BYTES) as u64;
-    if ctx.snapshot.tables.get(&table.id).is_none_or(|stored| stored.rows() != parts) {
+    if count_stored_parts(&ctx.snapshot, def.id) < state.count_parts() {
         return Err(missing());
     }
-    let (_, mut rows) = start(ctx, &format!("SELECT part, bytes FROM {}", named(table.id))).await?;
+    let sql = format!("SELECT part, bytes FROM {} WHERE {}", named(table.id), state.write_filter());
+    let (_, mut rows) = start(ctx, &sql).await?;
     let (mut parameters, mut copied) = (vec![0; length], 0);
     while let Some(batch) = rows.try_next().await? {
-        copied += copy_parts(&batch, &mut parameters).ok_or_else(missing)?;
+        copied += copy_parts(&batch, state.first_part, &mut parameters).ok_or_else(missing)?;
     }
     if copied == length { Ok(parameters) } else { Err(missing()) }
 }
 
 /// Copies rows to their positions, and returns their total length; none if one does not fit.
-fn copy_parts(batch: &RecordBatch, parameters: &mut [u8]) -> Option<usize> {
+fn copy_parts(batch: &RecordBatch, first_part: u64, parameters: &mut [u8]) -> Option<usize> {
     let rows = batch.column(0).as_primitive::<Int64Type>().iter().zip(batch.column(1).as_binary::<i32>());
     let copy = |(number, bytes): (Option<i64>, Option<&[u8]>)| {
-        let (offset, bytes) = (usize::try_from(number?).ok()?.checked_mul(PART_BYTES)?, bytes?);
+        let number = u64::try_from(number?).ok()?.checked_sub(first_part)?;
+        let (offset, bytes) = (usize::try_from(number).ok()?.checked_mul(PART_BYTES)?, bytes?);
         parameters.get_mut(offset..)?.get_mut(..bytes.len())?.copy_from_slice(bytes);
         Some(bytes.len())
     };
