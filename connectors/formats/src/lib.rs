@@ -1,7 +1,7 @@
 //! Decoders of messages and lines: JSON, CSV, Avro and patterns.
 //!
 //! A [`Decoder`] turns each message into one row of text values, or into a reject with the message's bytes. Avro is first
-//! written as JSON, so that paths and conversions are the same for both.
+//! written as JSON, so that paths and conversions are the same for both. So are the rows of a user's function: see [`PluginDecoder`].
 
 mod avro;
 mod csv;
@@ -9,6 +9,7 @@ mod dates;
 mod json;
 mod path;
 mod pattern;
+mod plugin;
 mod row;
 mod topic;
 mod validation;
@@ -30,6 +31,7 @@ use self::json::JsonDecoder;
 pub use self::json::quote_special_numbers;
 pub use self::path::{JsonPath, find_field_name};
 use self::pattern::PatternDecoder;
+pub use self::plugin::{PLUGIN_FORMAT, Plugin, PluginDecoder, call_plugin, convert_message, shorten_reason};
 use self::row::Row;
 use self::topic::Wrapping;
 
@@ -73,6 +75,13 @@ const PATTERN_OPTIONS: &[OptionSpec] = &[
     OptionSpec::plain("epoch_unit"),
     OptionSpec::plain("date_order"),
 ];
+const PLUGIN_OPTIONS: &[OptionSpec] = &[
+    OptionSpec::plain("function").required(),
+    OptionSpec::plain("split"),
+    OptionSpec::plain("json_schema"),
+    OptionSpec::plain("epoch_unit"),
+    OptionSpec::plain("date_order"),
+];
 
 /// Returns the options of a format; none if it is unknown. Only files can be Parquet or workbooks.
 pub fn list_format_options(format: &str) -> Option<&'static [OptionSpec]> {
@@ -81,6 +90,7 @@ pub fn list_format_options(format: &str) -> Option<&'static [OptionSpec]> {
         "csv" => Some(CSV_OPTIONS),
         "avro" => Some(AVRO_OPTIONS),
         "pattern" => Some(PATTERN_OPTIONS),
+        PLUGIN_FORMAT => Some(PLUGIN_OPTIONS),
         "parquet" => Some(&[]),
         "xlsx" => Some(XLSX_OPTIONS),
         _ => None,
@@ -95,7 +105,7 @@ pub fn check_format(spec: &SourceSpec) -> Result<&str> {
     let format = spec.format.as_deref().unwrap_or("json");
     let Some(known) = list_format_options(format) else {
         let error = refuse_definition(format!("unrecognized format \"{format}\""));
-        return Err(error.hint("The formats are json, csv, avro, pattern and, for files, parquet and xlsx."));
+        return Err(error.hint("The formats are json, csv, avro, pattern, wasm and, for files, parquet and xlsx."));
     };
     match spec.format_options.iter().find(|(name, _)| known.iter().all(|option| option.name != *name)) {
         Some((name, _)) => Err(refuse_definition(format!("FORMAT {format} has no option \"{name}\""))),
@@ -116,6 +126,8 @@ enum Format {
     Csv(CsvDecoder),
     Avro(Box<AvroDecoder>),
     Pattern(PatternDecoder),
+    /// A message becomes a row of NULLs, whose bytes the caller gives to a [`PluginDecoder`]. Keys are JSON or text.
+    Undecoded(JsonDecoder),
 }
 
 impl Decoder {
@@ -129,8 +141,21 @@ impl Decoder {
             "csv" => Format::Csv(CsvDecoder::new(spec)?),
             "avro" => Format::Avro(Box::new(AvroDecoder::new(spec)?)),
             "pattern" => Format::Pattern(PatternDecoder::new(spec)?),
+            PLUGIN_FORMAT => Format::Undecoded(JsonDecoder::new(spec)?),
             other => return Err(refuse_definition(format!("FORMAT {other} is available only for TYPE file"))),
         };
+        Decoder::with_format(spec, format)
+    }
+
+    /// For rows that are JSON, whatever format they had before.
+    ///
+    /// # Errors
+    /// 22023.
+    pub fn for_json(spec: &SourceSpec) -> Result<Decoder> {
+        Decoder::with_format(spec, Format::Json(JsonDecoder::new(spec)?))
+    }
+
+    fn with_format(spec: &SourceSpec, format: Format) -> Result<Decoder> {
         let (dates, row) = (DateRewriter::new(spec)?, Row::new(spec.columns.len()));
         Ok(Decoder { format, wrapping: Wrapping::default(), dates, row })
     }
@@ -225,6 +250,7 @@ impl Decoder {
                 }
             }
             Format::Pattern(pattern) => pattern.decode(text_of(message)?, row)?,
+            Format::Undecoded(_) => {}
         }
         wrapping.check_row(row)?;
         self.dates.rewrite_row(row).map(|()| true)
@@ -243,7 +269,9 @@ impl Decoder {
         let (row, wrapping) = (&mut self.row, self.wrapping);
         let read_text = || wrapping.read_key(key).and_then(|text| wrapping.open_key(text));
         let decoded = match &mut self.format {
-            Format::Json(json) => read_text().and_then(|text| json.decode_key(text, key_column, row)),
+            Format::Json(json) | Format::Undecoded(json) => {
+                read_text().and_then(|text| json.decode_key(text, key_column, row))
+            }
             Format::Csv(csv) => read_text().and_then(|text| csv.decode_key(text, key_column, row)),
             Format::Avro(avro) => avro.decode_key(key, wrapping, key_column, row),
             Format::Pattern(_) => read_text().map(|text| row.set_key(key_column, text)),

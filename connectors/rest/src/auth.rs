@@ -240,9 +240,13 @@ impl Authenticator {
         self.secrets.iter().any(|secret| secret.len() >= DISTINCT_SECRET_BYTES && text.contains(secret))
     }
 
+    pub(crate) fn conceal(&self, text: &str) -> String {
+        self.secrets.iter().fold(text.to_string(), |text, secret| text.replace(secret, "***"))
+    }
+
     /// Adds the beginning of what the other side said. Secrets are removed first, so that none is cut in two.
     pub(crate) fn attach_excerpt(&self, error: Error, text: &str) -> Error {
-        let text = self.secrets.iter().fold(text.to_string(), |text, secret| text.replace(secret, "***"));
+        let text = self.conceal(text);
         let excerpt = text.trim().chars().take(EXCERPT_CHARS).map(|c| if c.is_control() { ' ' } else { c });
         match excerpt.collect::<String>() {
             excerpt if excerpt.is_empty() => error,

@@ -2,9 +2,9 @@
 
 use ring::digest::{Context as Digest, SHA256};
 use sightline_connectors::chunk::{Chunk, ChunkBuilder};
-use sightline_connectors::failure::{REMOTE_ERROR, report_bad_response};
+use sightline_connectors::failure::{REMOTE_ERROR, is_row_error, report_bad_response};
 use sightline_connectors::stream::SourceSpec;
-use sightline_formats::{Decoder, JsonPath};
+use sightline_formats::{Decoder, JsonPath, Plugin, convert_message};
 use sightline_types::error::{Error, Result, SqlState};
 use url::Url;
 
@@ -15,7 +15,7 @@ use crate::position::Position;
 use crate::settings::Settings;
 
 /// A page is one chunk, so its rows are bounded as well as its bytes.
-const PAGE_ROWS_MAX: usize = 250_000;
+pub(crate) const PAGE_ROWS_MAX: usize = 250_000;
 /// What a row costs besides its text: its origin and offsets.
 const ROW_OVERHEAD_BYTES: usize = 64;
 
@@ -33,13 +33,34 @@ pub(crate) fn decode_page(
     position: &Position,
     url: &Url,
     mut response: Response,
+    format: Option<&dyn Plugin>,
 ) -> Result<DecodedPage> {
-    let json = str::from_utf8(&response.body).map_err(|_| report_bad_response("it is not UTF-8"))?;
-    let json = json.trim_start_matches('\u{feff}');
     let mut chunk = ChunkBuilder::new(spec.columns.len());
     if response.status == reqwest::StatusCode::NO_CONTENT {
         return Ok(DecodedPage { chunk: chunk.finish(), next: None, digest: 0 });
     }
+    if let Some(plugin) = format {
+        match convert_message(plugin, &response.body) {
+            Ok(json) => response.body = json.into_bytes(),
+            Err(error) if is_row_error(&error) => {
+                let message = authenticator.conceal(error.message());
+                if settings.paging.needs_body() {
+                    return Err(
+                        refuse_page(message).hint("The next page is unknown without this one. Correct the function.")
+                    );
+                }
+                let origin = format!("page {}", position.pages.saturating_add(1));
+                chunk.reject(&origin, &response.body, Error::new(error.code(), message));
+                let page = Page { url, headers: &response.headers, json: "", row_count: 0 };
+                let next = settings.paging.find_next(position.next.as_deref(), &page)?;
+                let digest = compute_digest(next.as_deref().as_slice());
+                return Ok(DecodedPage { chunk: chunk.finish(), next, digest });
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    let json = str::from_utf8(&response.body).map_err(|_| report_bad_response("it is not UTF-8"))?;
+    let json = json.trim_start_matches('\u{feff}');
     // There are no more values than commas, plus one.
     let list_bytes = (json.bytes().filter(|byte| *byte == b',').count() + 1) * size_of::<&str>();
     response.reservation.resize(response.body.capacity() + list_bytes)?;
@@ -74,9 +95,8 @@ pub(crate) fn decode_page(
     let page = Page { url, headers: &response.headers, json, row_count: rows.len() };
     let next = settings.paging.find_next(position.next.as_deref(), &page)?;
 
-    let row_bytes = ROW_OVERHEAD_BYTES + spec.columns.len() * size_of::<i32>();
-    response.reservation.resize(response.body.capacity() + 2 * json.len() + rows.len() * row_bytes)?;
-    let mut decoder = Decoder::new(spec)?;
+    response.reservation.resize(response.body.capacity() + measure_rows(spec, json, rows.len()))?;
+    let mut decoder = Decoder::for_json(spec)?;
     for (index, row) in rows.iter().enumerate() {
         let origin = format!("page {}, row {}", position.pages.saturating_add(1), index + 1);
         decoder.decode(row.as_bytes(), &origin, &[], &mut chunk);
@@ -84,6 +104,11 @@ pub(crate) fn decode_page(
     let digest =
         if settings.paging.is_counted() { compute_digest(&rows) } else { compute_digest(next.as_deref().as_slice()) };
     Ok(DecodedPage { chunk: chunk.finish(), next, digest })
+}
+
+/// The memory that the chunk of a document's rows takes.
+pub(crate) fn measure_rows(spec: &SourceSpec, json: &str, count: usize) -> usize {
+    2 * json.len() + count * (ROW_OVERHEAD_BYTES + spec.columns.len() * size_of::<i32>())
 }
 
 /// Returns 48 bits, which any JSON reader represents exactly.

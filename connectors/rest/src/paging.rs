@@ -81,6 +81,11 @@ impl Paging {
         matches!(self.style, Style::Page { .. } | Style::Offset { .. })
     }
 
+    /// Whether the next page cannot be found without the rows or fields of this one.
+    pub(crate) fn needs_body(&self) -> bool {
+        !matches!(self.style, Style::Single | Style::Link) || self.has_more.is_some()
+    }
+
     /// Whether a page is requested although the API has not said that it exists.
     pub(crate) fn reads_past_end(&self) -> bool {
         self.is_counted() && self.has_more.is_none()
@@ -208,7 +213,7 @@ fn parse_number(text: Option<&str>, default: u64) -> Result<u64> {
 }
 
 /// Credentials go with every request, so a page may only name another of the same origin.
-fn resolve_next_url(current: &Url, next: &str) -> Result<Url> {
+pub(crate) fn resolve_next_url(current: &Url, next: &str) -> Result<Url> {
     let url = current.join(next).map_err(|_| refuse_page("the address of the next page is not a URL"))?;
     if url.origin() != current.origin() || url.scheme() != current.scheme() || has_login(&url) {
         let origin = url.origin().ascii_serialization();

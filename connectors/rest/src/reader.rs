@@ -10,11 +10,13 @@ use sightline_connectors::Context;
 use sightline_connectors::chunk::{Chunk, ChunkBuilder};
 use sightline_connectors::failure::REMOTE_ERROR;
 use sightline_connectors::stream::{Batch, ReadRequest, Reader, RotatedSecrets, SourceSpec, Start};
+use sightline_formats::Plugin;
 use sightline_types::error::{Error, Result, SqlState};
 use tokio::time::{Instant, sleep_until};
 use url::Url;
 
 use crate::auth::Authenticator;
+use crate::driver::{Driver, Request};
 use crate::http::{self, Response};
 use crate::page::{DecodedPage, compute_digest, decode_page};
 use crate::paging::refuse_page;
@@ -39,6 +41,10 @@ pub(crate) struct ApiReader {
     spec: Arc<SourceSpec>,
     settings: Arc<Settings>,
     authenticator: Authenticator,
+    /// The function of `FORMAT wasm`.
+    format: Option<Arc<dyn Plugin>>,
+    /// If there is one, `position` stays empty.
+    driver: Option<Driver>,
     position: Position,
     cursor: Option<String>,
     digests: HashSet<u64>,
@@ -55,7 +61,12 @@ pub(crate) struct ApiReader {
 }
 
 impl ApiReader {
-    pub(crate) fn open(context: &Context, spec: &SourceSpec, request: ReadRequest) -> Result<ApiReader> {
+    pub(crate) fn open(
+        context: &Context,
+        spec: &SourceSpec,
+        request: ReadRequest,
+        plugin: Option<Arc<dyn Plugin>>,
+    ) -> Result<ApiReader> {
         let settings = Settings::parse(spec)?;
         let position = match &request.start {
             Start::Initial => Position::default(),
@@ -63,7 +74,16 @@ impl ApiReader {
             Start::At(_) => return Err(Error::unsupported("a source of type http cannot start at a time")),
         };
         let is_resuming = position.next.is_some();
+        let (format, driver) = match plugin {
+            Some(plugin) if spec.options.get("reader").is_some() => {
+                let url = settings.template.render(request.cursor.as_deref())?.0;
+                (None, Some(Driver::new(plugin, url, settings.headers.clone(), &request.start)?))
+            }
+            format => (format, None),
+        };
         Ok(ApiReader {
+            format,
+            driver,
             context: context.clone(),
             spec: Arc::new(spec.clone()),
             authenticator: Authenticator::new(&settings.credentials)?,
@@ -81,19 +101,52 @@ impl ApiReader {
         })
     }
 
-    async fn request_page(&mut self) -> Result<(Url, Response)> {
+    fn build_request(&self) -> Result<Request> {
+        if let Some(request) = self.driver.as_ref().and_then(|driver| driver.request.clone()) {
+            return Ok(request);
+        }
         let settings = &self.settings;
         let (mut url, mut body) = settings.template.render(self.cursor.as_deref())?;
         settings.paging.select_page(self.position.next.as_deref(), &mut url, &mut body)?;
-        let request = self.context.network.start_request(settings.method.clone(), url.clone()).await?;
+        let (method, headers) = (settings.method.clone(), settings.headers.clone());
+        Ok(Request { method, url, headers, body: body.map(|body| body.to_string()), statuses: Vec::new() })
+    }
+
+    async fn send(&mut self, wanted: &Request) -> Result<Response> {
+        let request = self.context.network.start_request(wanted.method.clone(), wanted.url.clone()).await?;
         let mut request =
-            self.authenticator.authorize(request.headers(settings.headers.clone())).timeout(settings.timeout);
-        if let Some(body) = body {
-            request = request.body(body.to_string());
+            self.authenticator.authorize(request.headers(wanted.headers.clone())).timeout(self.settings.timeout);
+        if let Some(body) = &wanted.body {
+            request = request.body(body.clone());
         }
-        self.next_request_at = Instant::now() + settings.interval;
+        self.next_request_at = Instant::now() + self.settings.interval;
         self.has_unused_token = false;
-        Ok((url, http::send(&self.context, request, PAGE_BYTES_MAX).await?))
+        http::send(&self.context, request, PAGE_BYTES_MAX).await
+    }
+
+    /// Lets the source's reader take a step. After an error the position is unchanged.
+    async fn drive(&mut self, mut driver: Driver, response: Option<Response>) -> Result<Batch> {
+        let (spec, authenticator) = (self.spec.clone(), self.authenticator.clone());
+        let mut memory = self.context.memory.open_reservation();
+        let step =
+            move || driver.step(&spec, &authenticator, response.as_ref(), &mut *memory).map(|rows| (driver, rows));
+        let (driver, chunk) =
+            tokio::task::spawn_blocking(step).await.map_err(|cause| Error::internal(cause.to_string()))??;
+        if driver.request.is_some() {
+            self.check_page_count(driver.responses)?;
+        }
+        (self.retries, self.was_unauthorized, self.is_at_end) = (0, false, driver.request.is_none());
+        self.driver = Some(driver);
+        Ok(self.build_batch(Some(chunk), RotatedSecrets::default()))
+    }
+
+    /// For a pass that has read so many pages, and wants another.
+    fn check_page_count(&self, pages: u32) -> Result<()> {
+        if pages >= self.settings.pages_max {
+            let message = format!("the API has more than {} pages", self.settings.pages_max);
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).hint("Raise the option max_pages."));
+        }
+        Ok(())
     }
 
     /// For a response that is not a success: schedules another request, ends the pass, or returns the error.
@@ -154,9 +207,10 @@ impl ApiReader {
     }
 
     async fn decode(&self, url: Url, response: Response) -> Result<DecodedPage> {
-        let (spec, settings) = (self.spec.clone(), self.settings.clone());
+        let (spec, settings, format) = (self.spec.clone(), self.settings.clone(), self.format.clone());
         let (authenticator, position) = (self.authenticator.clone(), self.position.clone());
-        let decoding = move || decode_page(&spec, &settings, &authenticator, &position, &url, response);
+        let decoding =
+            move || decode_page(&spec, &settings, &authenticator, &position, &url, response, format.as_deref());
         tokio::task::spawn_blocking(decoding).await.map_err(|cause| Error::internal(cause.to_string()))?
     }
 
@@ -179,10 +233,7 @@ impl ApiReader {
             return Err(refuse_page("the address of the next page contains a credential, so it cannot be stored"));
         }
         self.position.pages = self.position.pages.saturating_add(1);
-        if self.position.pages >= self.settings.pages_max {
-            let message = format!("the API has more than {} pages", self.settings.pages_max);
-            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).hint("Raise the option max_pages."));
-        }
+        self.check_page_count(self.position.pages)?;
         self.position.next = Some(next.clone());
         self.position.cursor = self.cursor.clone();
         Ok(())
@@ -198,7 +249,7 @@ impl ApiReader {
     fn build_batch(&self, chunk: Option<Chunk>, rotated_secrets: RotatedSecrets) -> Batch {
         Batch {
             chunk: chunk.unwrap_or_else(|| ChunkBuilder::new(self.spec.columns.len()).finish()),
-            position: self.position.format(),
+            position: self.driver.as_ref().map_or_else(|| self.position.format(), Driver::format_position),
             is_at_end: self.is_at_end,
             lag: self.is_at_end.then_some(0),
             source_time: None,
@@ -211,6 +262,9 @@ impl ApiReader {
 impl Reader for ApiReader {
     async fn read(&mut self, _wait: Duration) -> Result<Batch> {
         let deadline = Instant::now() + SLEEP_MAX;
+        if let Some(driver) = self.driver.as_ref().filter(|driver| driver.request.is_none() && !self.is_at_end) {
+            return self.drive(driver.clone(), None).await;
+        }
         while !self.is_at_end {
             if self.next_request_at > Instant::now() {
                 sleep_until(self.next_request_at.min(deadline)).await;
@@ -225,10 +279,14 @@ impl Reader for ApiReader {
                     return Ok(self.build_batch(None, rotated));
                 }
             }
-            let (url, response) = self.request_page().await?;
-            if response.status.is_success() {
-                let page = self.decode(url.clone(), response).await?;
-                self.advance(&url, &page)?;
+            let request = self.build_request()?;
+            let response = self.send(&request).await?;
+            if response.status.is_success() || request.statuses.contains(&response.status.as_u16()) {
+                if let Some(driver) = self.driver.clone() {
+                    return self.drive(driver, Some(response)).await;
+                }
+                let page = self.decode(request.url.clone(), response).await?;
+                self.advance(&request.url, &page)?;
                 return Ok(self.build_batch(Some(page.chunk), RotatedSecrets::default()));
             }
             self.handle_failure(&response)?;

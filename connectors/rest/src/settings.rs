@@ -8,7 +8,7 @@ use reqwest::Method;
 use reqwest::header::{self, HeaderMap, HeaderName, HeaderValue};
 use sightline_connectors::options::{OptionSpec, Options, refuse_option};
 use sightline_connectors::stream::SourceSpec;
-use sightline_formats::JsonPath;
+use sightline_formats::{JsonPath, PLUGIN_FORMAT};
 use sightline_types::error::{Error, Result};
 
 use crate::auth::Credentials;
@@ -21,6 +21,7 @@ pub(crate) const OPTIONS: &[OptionSpec] = &[
     OptionSpec::destination("method"),
     OptionSpec::destination("headers"),
     OptionSpec::destination("body"),
+    OptionSpec::destination("reader"),
     OptionSpec::plain("rows"),
     OptionSpec::plain("rows_optional"),
     OptionSpec::plain("initial_cursor"),
@@ -52,6 +53,22 @@ pub(crate) const OPTIONS: &[OptionSpec] = &[
     OptionSpec::destination("jwt_audience"),
 ];
 
+/// What a reader decides itself.
+const OPTIONS_WITHOUT_READER: [&str; 13] = [
+    "preset",
+    "method",
+    "body",
+    "rows",
+    "rows_optional",
+    "paging",
+    "next",
+    "has_more",
+    "page_parameter",
+    "first_page",
+    "page_size",
+    "page_size_parameter",
+    "on_expired_page",
+];
 const PRESETS: [(&str, &str); 2] =
     [("ga4", include_str!("../presets/ga4.json")), ("salesforce", include_str!("../presets/salesforce.json"))];
 const DEFAULT_PAGES_MAX: u32 = 100_000;
@@ -77,8 +94,12 @@ pub(crate) struct Settings {
 
 impl Settings {
     pub(crate) fn parse(spec: &SourceSpec) -> Result<Settings> {
-        if spec.format.as_deref().is_some_and(|format| format != "json") {
-            return Err(Error::unsupported("a source of type http supports only FORMAT json"));
+        let (format, has_reader) = (spec.format.as_deref().unwrap_or("json"), spec.options.get("reader").is_some());
+        if !matches!(format, "json" | PLUGIN_FORMAT) {
+            return Err(Error::unsupported("a source of type http supports only FORMAT json and FORMAT wasm"));
+        }
+        if let Some(name) = OPTIONS_WITHOUT_READER.iter().find(|name| has_reader && spec.options.get(name).is_some()) {
+            return Err(refuse_option(name, "left out if the source has a reader"));
         }
         let options = &apply_preset(&spec.options)?;
         let template = Template::parse(options)?;
@@ -93,7 +114,7 @@ impl Settings {
         let is_optional = options.parse_flag("rows_optional")? == Some(true);
         Ok(Settings {
             method,
-            headers: parse_headers(options, has_body)?,
+            headers: parse_headers(options, has_body, format == "json" && !has_reader)?,
             rows: JsonPath::parse(rows)?,
             required_path: if is_optional { None } else { find_path_before_wildcard(rows) },
             paging: Paging::parse(options)?,
@@ -125,24 +146,32 @@ fn find_path_before_wildcard(path: &str) -> Option<JsonPath> {
     ends.chain([path]).find_map(|prefix| JsonPath::parse(prefix).ok())
 }
 
-fn parse_headers(options: &Options, has_body: bool) -> Result<HeaderMap> {
-    let refuse = || refuse_option("headers", "a JSON object of header names and values");
-    let given: BTreeMap<String, String> =
-        serde_json::from_str(options.get("headers").unwrap_or("{}")).map_err(|_| refuse())?;
+fn parse_headers(options: &Options, has_body: bool, wants_json: bool) -> Result<HeaderMap> {
+    let given = serde_json::from_str(options.get("headers").unwrap_or("{}")).map_err(|_| refuse_headers())?;
     let mut headers = HeaderMap::new();
     headers.insert(header::USER_AGENT, HeaderValue::from_static("sightline"));
-    headers.insert(header::ACCEPT, HeaderValue::from_static("application/json"));
+    headers.insert(header::ACCEPT, HeaderValue::from_static(if wants_json { "application/json" } else { "*/*" }));
+    add_headers(&mut headers, given, has_body).map(|()| headers)
+}
+
+/// A body is JSON unless a header says otherwise.
+pub(crate) fn add_headers(headers: &mut HeaderMap, given: BTreeMap<String, String>, has_body: bool) -> Result<()> {
     if has_body {
-        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
+        headers.entry(header::CONTENT_TYPE).or_insert(HeaderValue::from_static("application/json"));
     }
     for (name, value) in given {
         let name = parse_header_name("headers", &name)?;
         if name == header::AUTHORIZATION {
             return Err(refuse_option("headers", "free of credentials").hint("Use token = SECRET name."));
         }
-        headers.try_insert(name, HeaderValue::from_str(&value).map_err(|_| refuse())?).map_err(|_| refuse())?;
+        let value = HeaderValue::from_str(&value).map_err(|_| refuse_headers())?;
+        headers.try_insert(name, value).map_err(|_| refuse_headers())?;
     }
-    Ok(headers)
+    Ok(())
+}
+
+fn refuse_headers() -> Error {
+    refuse_option("headers", "a JSON object of header names and values")
 }
 
 /// Refuses the headers that decide how a request is routed or framed.

@@ -12,6 +12,7 @@ mod relation;
 mod sql;
 mod statement;
 mod system;
+mod users;
 mod wasm;
 
 use sightline_context::registry::{EffectFree, NodeState, Registry};
@@ -19,6 +20,9 @@ use sightline_context::routine::CallResolver;
 use sightline_plan::routine::RoutinePlanner;
 use sightline_session::hooks::{FeatureStatements, RelationChangeCheck};
 use sightline_syntax::parser::feature::routine::RoutineStatement;
+
+pub use self::users::{RoutineUser, RoutineUsers};
+pub use self::wasm::plugin::WasmPlugin;
 
 /// Binds and plans the calls of user-defined functions.
 pub const ROUTINE_PLANNER: RoutinePlanner = RoutinePlanner {

@@ -26,6 +26,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::SchemaId;
 
 use crate::function::plan_function;
+use crate::users::release_users;
 
 pub(crate) fn run(session: &mut Session, statement: &dyn FeatureStatement) -> Result<Answer> {
     let own = statement.downcast::<RoutineStatement>().ok_or_else(|| Error::internal("another feature's statement"))?;
@@ -49,6 +50,8 @@ pub(crate) fn run(session: &mut Session, statement: &dyn FeatureStatement) -> Re
                     Err(e) => return Err(e),
                 }
             }
+            let users = release_users(session, &ctx, &oids, *cascade)?;
+            oids.extend(users);
             drop_relations(session, &ctx, &oids, *cascade)?;
         }
         RoutineStatement::Comment { kind, target, text } => {

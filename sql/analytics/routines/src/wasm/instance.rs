@@ -1,11 +1,12 @@
 //! One instance of a module. It gets fuel in slices, and the statement's limits are checked between them.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
-use sightline_types::error::Error;
+use sightline_types::error::{Error, SqlState};
 use wasmi::errors::LimiterError;
 use wasmi::{Func, Memory, Module, ResourceLimiter, ResumableCall, Store, Val};
 
@@ -34,6 +35,22 @@ impl From<wasmi::Error> for Failure {
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         Failure::Error(error)
+    }
+}
+
+/// The limits of calls that no statement's timeout or cancel request may reach.
+pub(super) struct Allowance {
+    /// For each call.
+    pub(super) instructions_max: u64,
+    pub(super) is_stopped: AtomicBool,
+}
+
+impl Allowance {
+    pub(super) fn check(&self, ctx: &QueryContext) -> Result<(), Error> {
+        if self.is_stopped.load(Ordering::Relaxed) {
+            return Err(Error::new(SqlState::QUERY_CANCELED, "canceling the call of a function"));
+        }
+        ctx.limits.check()
     }
 }
 
@@ -78,6 +95,7 @@ pub(super) struct Instance {
     memory: Option<Memory>,
     /// It has returned a result before.
     pub(super) is_used: bool,
+    pub(super) allowance: Option<Arc<Allowance>>,
 }
 
 fn explain(store: &mut Store<Limits>, failure: Failure) -> Failure {
@@ -101,22 +119,34 @@ impl Instance {
         let function =
             instance.get_func(&store, export).ok_or_else(|| Failure::Trap(format!("{export} is missing")))?;
         let (alloc, memory) = (instance.get_func(&store, ALLOC), instance.get_memory(&store, MEMORY));
-        Ok(Instance { ctx: ctx.clone(), store, function, alloc, memory, is_used: false })
+        Ok(Instance { ctx: ctx.clone(), store, function, alloc, memory, is_used: false, allowance: None })
     }
 
     fn run_in_slices(&mut self, function: Func, arguments: &[Val]) -> Result<Val, Failure> {
-        let mut results = [Val::I32(0)];
+        let (mut results, mut spent) = ([Val::I32(0)], 0_u64);
         let mut state = function.call_resumable(&mut self.store, arguments, &mut results)?;
         loop {
             state = match state {
                 ResumableCall::Finished => return Ok(results[0].clone()),
                 ResumableCall::HostTrap(trap) => return Err(trap.into_host_error().into()),
                 ResumableCall::OutOfFuel(paused) => {
-                    self.ctx.limits.check()?;
-                    self.store.set_fuel(FUEL_SLICE.saturating_add(paused.required_fuel()))?;
+                    self.check_limits(spent)?;
+                    let fuel = FUEL_SLICE.saturating_add(paused.required_fuel());
+                    spent = spent.saturating_add(fuel);
+                    self.store.set_fuel(fuel)?;
                     paused.resume(&mut self.store, &mut results)?
                 }
             };
+        }
+    }
+
+    fn check_limits(&self, spent: u64) -> Result<(), Failure> {
+        match self.allowance.as_deref() {
+            Some(Allowance { instructions_max, .. }) if spent > *instructions_max => {
+                Err(Failure::Trap(format!("it ran for more than {instructions_max} instructions")))
+            }
+            Some(allowance) => Ok(allowance.check(&self.ctx)?),
+            None => Ok(self.ctx.limits.check()?),
         }
     }
 

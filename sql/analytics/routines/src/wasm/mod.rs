@@ -3,6 +3,7 @@
 //! A module has no imports, so it can only compute. `instance` runs it, and `values` converts arguments and results.
 
 mod instance;
+pub(crate) mod plugin;
 mod values;
 
 use std::sync::{Arc, Weak};
@@ -22,7 +23,7 @@ use sightline_types::routine::Volatility as Declared;
 use sightline_types::sql_type::SqlType;
 use wasmi::{CompilationMode, Config, EnforcedLimits, Engine, ExternType, Module, ValType};
 
-use self::instance::{ALLOC, Failure, Instance, MEMORY};
+use self::instance::{ALLOC, Allowance, Failure, Instance, MEMORY};
 use self::values::{Output, WasmType};
 use crate::function::{Callable, Evaluate};
 
@@ -147,6 +148,7 @@ struct WasmBody {
     result: WasmType,
     /// One for each partition that has called it, while that does not.
     idle: Mutex<Vec<Instance>>,
+    allowance: Option<Arc<Allowance>>,
 }
 
 impl WasmBody {
@@ -165,11 +167,34 @@ impl WasmBody {
             return Err(refuse_module(format!("it exports no memory \"{MEMORY}\"")));
         }
         let (name, export) = (routine.name.clone(), export.to_owned());
-        Ok(WasmBody { ctx: ctx.clone(), name, export, module, inputs, result, idle: Mutex::default() })
+        Ok(WasmBody { ctx: ctx.clone(), name, export, module, inputs, result, idle: Mutex::default(), allowance: None })
     }
 
     fn start_instance(&self) -> Result<Instance> {
-        Instance::new(&self.ctx, &self.module, &self.export).map_err(|failure| self.report(failure))
+        let mut instance =
+            Instance::new(&self.ctx, &self.module, &self.export).map_err(|failure| self.report(failure))?;
+        instance.allowance.clone_from(&self.allowance);
+        Ok(instance)
+    }
+
+    fn take_instance(&self) -> Result<Instance> {
+        let idle = self.idle.lock().pop();
+        idle.map_or_else(|| self.start_instance(), Ok)
+    }
+
+    /// A module need not free memory: once it runs out, the call is repeated in a new instance.
+    fn call_with_retry<T>(
+        &self,
+        instance: &mut Instance,
+        mut call: impl FnMut(&mut Instance) -> Result<T, Failure>,
+    ) -> Result<T> {
+        let mut called = call(instance);
+        if matches!(called, Err(Failure::Trap(_))) && instance.is_used {
+            *instance = self.start_instance()?;
+            called = call(instance);
+        }
+        instance.is_used = true;
+        called.map_err(|failure| self.report(failure))
     }
 
     fn report(&self, failure: Failure) -> Error {
@@ -197,22 +222,14 @@ impl WasmBody {
     }
 
     fn call_rows(&self, arguments: &[ArrayRef], rows: usize) -> Result<ArrayRef> {
-        let idle = self.idle.lock().pop();
-        let mut instance = idle.map_or_else(|| self.start_instance(), Ok)?;
+        let mut instance = self.take_instance()?;
         let memory = MemoryConsumer::new("results of a function").register(&self.ctx.memory.pool());
         let mut output = Output::new(self.result, rows);
         for row in 0..rows {
             if row % ROWS_PER_CHECK == 0 {
                 self.ctx.limits.check()?;
             }
-            let mut called = self.call_row(&mut instance, arguments, row, &mut output);
-            // A module need not free memory: once it runs out, the call is repeated in a new instance.
-            if matches!(called, Err(Failure::Trap(_))) && instance.is_used {
-                instance = self.start_instance()?;
-                called = self.call_row(&mut instance, arguments, row, &mut output);
-            }
-            called.map_err(|failure| self.report(failure))?;
-            instance.is_used = true;
+            self.call_with_retry(&mut instance, |instance| self.call_row(instance, arguments, row, &mut output))?;
             if output.bytes > memory.size() {
                 memory.try_resize(output.bytes + output.bytes / 4).map_err(from_datafusion)?;
             }

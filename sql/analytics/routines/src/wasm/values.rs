@@ -128,8 +128,7 @@ impl Output {
 
     /// Appends a result whose type the module's signature guarantees. Nothing is appended if it fails.
     pub(super) fn push(&mut self, instance: &Instance, result: &Val) -> Result<(), Failure> {
-        let packed = result.i64().filter(|packed| self.ty.is_bytes() && *packed != NULL);
-        let bytes = packed.map(|packed| instance.read_bytes(packed.cast_unsigned())).transpose()?;
+        let bytes = if self.ty.is_bytes() { read_result(instance, result)? } else { None };
         self.bytes += bytes.map_or(0, <[u8]>::len);
         if self.bytes > BATCH_BYTES_MAX {
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "the results of a function are too large").into());
@@ -162,6 +161,12 @@ impl Output {
             Builder::Bytea(mut values) => Arc::new(values.finish()),
         }
     }
+}
+
+/// The bytes that a function has returned; none for NULL.
+pub(super) fn read_result<'a>(instance: &'a Instance, result: &Val) -> Result<Option<&'a [u8]>, Failure> {
+    let packed = result.i64().filter(|packed| *packed != NULL);
+    packed.map(|packed| instance.read_bytes(packed.cast_unsigned())).transpose()
 }
 
 fn read_text(ty: WasmType, bytes: &[u8]) -> Result<String, Error> {

@@ -25,6 +25,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::identity::Identity;
 use sightline_context::query::QueryContext;
 use sightline_files::Root;
+use sightline_formats::Plugin;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
@@ -35,11 +36,12 @@ use self::settings::{OPTIONS, Settings};
 
 struct FileType {
     ctx: Arc<QueryContext>,
+    plugin: Option<Arc<dyn Plugin>>,
 }
 
 /// Returns the type for the role of a context, which needs the privilege to read files.
-pub(crate) fn create_source_type(ctx: &Arc<QueryContext>) -> Arc<dyn SourceType> {
-    Arc::new(FileType { ctx: ctx.clone() })
+pub(crate) fn create_source_type(ctx: &Arc<QueryContext>, plugin: Option<Arc<dyn Plugin>>) -> Arc<dyn SourceType> {
+    Arc::new(FileType { ctx: ctx.clone(), plugin })
 }
 
 impl FileType {
@@ -51,7 +53,7 @@ impl FileType {
         authorize_reading(&self.ctx.identity)?;
         let settings = Settings::parse(spec)?;
         Root::of(&self.ctx).check_pattern(&settings.path)?;
-        Ok((settings, Format::new(spec)?))
+        Ok((settings, Format::new(spec, self.plugin.clone())?))
     }
 }
 

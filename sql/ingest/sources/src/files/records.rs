@@ -1,6 +1,7 @@
 //! Turns one open file into rows and rejects, from any cursor on. An error of class 22 means that the rest cannot be read.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use memchr::{memchr, memchr_iter, memrchr};
 use sightline_connectors::Context;
@@ -10,12 +11,12 @@ use sightline_connectors::stream::{SourceColumn, SourceSpec};
 use sightline_files::feed::{
     CsvOptions, CsvReader, CsvRecord, ParquetReader, SheetOptions, SheetReader, WantedColumns,
 };
-use sightline_formats::{AvroBlock, AvroContainer, Decoder, check_format, find_field_name};
+use sightline_formats::{AvroBlock, AvroContainer, Decoder, Plugin, PluginDecoder, check_format, find_field_name};
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::input::Input;
 use super::json::{Piece, RowsPath, has_json_lines, split_document, split_line};
-use super::settings::refuse_definition;
+use super::settings::{refuse_definition, splits_lines};
 use super::tracker::{Cursor, DueFile, Files, Outcome};
 
 /// The layout of a file is detected from so many bytes. That of a log is detected each time it has grown.
@@ -23,6 +24,8 @@ const SAMPLE_BYTES: usize = 1 << 20;
 const LOG_SAMPLE_BYTES: usize = 64 << 10;
 /// A reject has only the start of a record that is too long.
 const EXCERPT_BYTES: usize = 4096;
+/// A file must fit into the memory of the function that decodes it.
+const PLUGIN_FILE_BYTES_MAX: usize = 16 << 20;
 
 /// The format of a source's files, with its validated options.
 pub(super) enum Format {
@@ -33,6 +36,10 @@ pub(super) enum Format {
     Avro(Decoder),
     Parquet(WantedColumns),
     Sheet(Box<SheetOptions>, WantedColumns),
+    /// A function that gets each line.
+    PluginLines(PluginDecoder),
+    /// A function that gets the whole file.
+    PluginFile(PluginDecoder),
 }
 
 pub(super) enum OpenFile {
@@ -40,6 +47,7 @@ pub(super) enum OpenFile {
     Avro(Box<AvroFile>),
     Parquet(Box<ParquetFile>),
     Sheet(Box<SheetFile>),
+    Whole(Box<WholeFile>),
 }
 
 /// The file and cursor from which the origins of rows are written.
@@ -79,8 +87,17 @@ pub(super) struct SheetFile {
     reader: SheetReader,
 }
 
+pub(super) struct WholeFile {
+    place: Place,
+    input: Input,
+}
+
 impl Format {
-    pub(super) fn new(spec: &SourceSpec) -> Result<Format> {
+    pub(super) fn new(spec: &SourceSpec, plugin: Option<Arc<dyn Plugin>>) -> Result<Format> {
+        if let Some(plugin) = plugin {
+            let decoder = PluginDecoder::new(spec, plugin)?;
+            return Ok(if splits_lines(spec)? { Format::PluginLines(decoder) } else { Format::PluginFile(decoder) });
+        }
         let options = &spec.format_options;
         Ok(match check_format(spec)? {
             "json" => Format::Json(Decoder::new(spec)?, spec.options.get("rows").map(RowsPath::parse).transpose()?),
@@ -135,6 +152,10 @@ impl OpenFile {
                 let reader = SheetReader::open(root, path, options, wanted, cursor.line)?;
                 OpenFile::Sheet(Box::new(SheetFile { place, reader }))
             }
+            Format::PluginFile(_) => {
+                let input = Input::new(Box::new(root.open(path)?), Some(0), memory, cancellation);
+                OpenFile::Whole(Box::new(WholeFile { place, input }))
+            }
             Format::Avro(decoder) => {
                 let mut input = Input::new(Box::new(root.open(path)?), Some(0), memory, cancellation);
                 let container = read_avro_part(&mut input, AvroContainer::read_header)?;
@@ -164,6 +185,7 @@ impl OpenFile {
             OpenFile::Avro(file) => file.place.cursor,
             OpenFile::Parquet(file) => file.place.cursor,
             OpenFile::Sheet(file) => file.place.cursor,
+            OpenFile::Whole(file) => file.place.cursor,
         }
     }
 
@@ -175,7 +197,10 @@ impl OpenFile {
                 (OpenFile::Avro(file), Format::Avro(decoder)) => file.read_next(decoder, chunk)?,
                 (OpenFile::Parquet(file), _) => file.read_next(chunk)?,
                 (OpenFile::Sheet(file), _) => file.read_next(chunk)?,
-                (OpenFile::Avro(_), _) => return Err(Error::internal("the format of an open file has changed")),
+                (OpenFile::Whole(file), Format::PluginFile(decoder)) => Some(file.read_all(decoder, chunk)?),
+                (OpenFile::Avro(_) | OpenFile::Whole(_), _) => {
+                    return Err(Error::internal("the format of an open file has changed"));
+                }
             };
             if let Some(outcome) = end {
                 return Ok(outcome);
@@ -240,7 +265,14 @@ impl TextFile {
         let has_read = match format {
             _ if is_empty => false,
             Format::Json(decoder, rows) => self.read_json(decoder, rows.as_ref(), is_last, chunk),
-            Format::Pattern(decoder) => self.read_line(decoder, is_last, chunk),
+            Format::Pattern(decoder) => self.read_line(is_last, |place, line| {
+                place.decode(decoder, line, &place.describe("line"), chunk);
+                Ok(())
+            })?,
+            Format::PluginLines(decoder) => self.read_line(is_last, |place, line| {
+                let number = (place.cursor.line + 1).to_string();
+                decoder.decode(line, &place.describe("line"), &[Some(&place.path), Some(&number)], chunk).map(drop)
+            })?,
             _ => self.read_csv(is_last, chunk)?,
         };
         if has_read {
@@ -290,16 +322,16 @@ impl TextFile {
         }
     }
 
-    fn read_line(&mut self, decoder: &mut Decoder, is_last: bool, chunk: &mut ChunkBuilder) -> bool {
+    fn read_line(&mut self, is_last: bool, decode: impl FnOnce(&Place, &[u8]) -> Result<()>) -> Result<bool> {
         let window = self.input.get_window();
         let end = memchr(self.line_break, window).map(|end| end + 1);
-        let Some(length) = end.or(is_last.then_some(window.len())) else { return false };
+        let Some(length) = end.or(is_last.then_some(window.len())) else { return Ok(false) };
         let line = trim_line_end(&window[..length]);
         if !line.trim_ascii().is_empty() {
-            self.place.decode(decoder, line, &self.place.describe("line"), chunk);
+            decode(&self.place, line)?;
         }
         self.consume(length);
-        true
+        Ok(true)
     }
 
     fn read_csv(&mut self, is_last: bool, chunk: &mut ChunkBuilder) -> Result<bool> {
@@ -442,6 +474,25 @@ impl SheetFile {
         }
         self.place.cursor.line = number;
         Ok(None)
+    }
+}
+
+impl WholeFile {
+    /// All rows are in one chunk, so that no position depends on what the function returns.
+    fn read_all(&mut self, decoder: &mut PluginDecoder, chunk: &mut ChunkBuilder) -> Result<Outcome> {
+        while !self.input.has_ended() {
+            if self.input.get_window().len() > PLUGIN_FILE_BYTES_MAX {
+                let message =
+                    format!("the file is larger than the {} MiB that a function can take", PLUGIN_FILE_BYTES_MAX >> 20);
+                return Err(
+                    refuse_file(&message).hint("Write smaller files, or give the format the option split = 'lines'.")
+                );
+            }
+            self.input.fill()?;
+        }
+        let path = self.place.path.as_str();
+        decoder.add_rows(self.input.get_window(), &format!("file \"{path}\""), &[Some(path), Some("1")], chunk)?;
+        Ok(Outcome::Ended)
     }
 }
 

@@ -7,7 +7,7 @@ use sightline_connectors::stream::SourceSpec;
 use sightline_context::duration::parse_duration_us;
 use sightline_context::s3_files::SCHEME;
 use sightline_files::feed::check_encoding;
-use sightline_formats::check_format;
+use sightline_formats::{PLUGIN_FORMAT, check_format};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::size::parse_size;
 
@@ -61,9 +61,14 @@ pub(super) enum OnModified {
 impl Settings {
     pub(super) fn parse(spec: &SourceSpec) -> Result<Settings> {
         let (options, format) = (&spec.options, check_format(spec)?);
+        let is_split = splits_lines(spec)?;
         for (name, formats) in FORMATS_OF_OPTIONS {
-            if options.get(name).is_some() && !formats.contains(&format) {
-                return Err(refuse_definition(format!("option \"{name}\" is not available with FORMAT {format}")));
+            let is_for_lines = formats.contains(&"pattern");
+            let is_available = formats.contains(&format) || is_split && is_for_lines;
+            if options.get(name).is_some() && !is_available {
+                let error = refuse_definition(format!("option \"{name}\" is not available with FORMAT {format}"));
+                let has_cure = format == PLUGIN_FORMAT && is_for_lines;
+                return Err(if has_cure { error.hint("Give the format the option split = 'lines'.") } else { error });
             }
         }
         let path = options.require("path")?.to_string();
@@ -98,6 +103,11 @@ impl Settings {
         let poll_interval = parse_duration(options, "poll_interval")?.unwrap_or(poll_interval).max(POLL_INTERVAL_MIN);
         Ok(Settings { path, is_tail, on_modified, settle_time, poll_interval, encoding, max_bytes, is_preview: false })
     }
+}
+
+/// Whether the function of `FORMAT wasm` gets each line, and not the whole file.
+pub(super) fn splits_lines(spec: &SourceSpec) -> Result<bool> {
+    Ok(spec.format_options.choose("split", &["none", "lines"])? == Some("lines"))
 }
 
 fn parse_duration(options: &Options, name: &str) -> Result<Option<Duration>> {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use sightline_connectors::memory::Memory;
 use sightline_connectors::options::Options;
 use sightline_connectors::stream::{Batch, ReadRequest, Reader, SourceSpec};
 use sightline_context::database::Database;
@@ -22,6 +23,7 @@ use sightline_types::zone::Zone;
 use tracing::warn;
 
 use super::Source;
+use super::plugin::{Function, decode_messages};
 use super::time_zone::localize_instants;
 
 /// How often a new secret is proposed if other changes of the catalog come first.
@@ -34,6 +36,8 @@ pub(crate) struct Connection {
     table: Arc<TableDef>,
     source: Source,
     spec: SourceSpec,
+    function: Option<Arc<Function>>,
+    memory: Arc<dyn Memory>,
     /// The columns of its chunks.
     pub(crate) columns: Vec<(String, SqlType)>,
     /// In which their texts are read.
@@ -66,7 +70,9 @@ impl Connection {
         snapshot.tables.clear();
         let identity = ctx.identity_of(table.owner)?;
         let owner = Arc::new(QueryContext { identity, ..ctx.with_snapshot(Arc::new(snapshot), None) });
-        let (source_type, context) = (source.find_type(&owner)?, sightline_foreign::build_context(&owner));
+        let function = source.open_function(&owner)?;
+        let source_type = source.find_type_with(&owner, function.clone())?;
+        let context = sightline_foreign::build_context(&owner);
         let opening = match scope {
             Scope::Whole(request) => source_type.open(&context, &spec, request),
             Scope::Piece(piece) => source_type.open_piece(&context, &spec, piece),
@@ -76,10 +82,11 @@ impl Connection {
         let columns = columns.map(|column| (column.name, column.ty)).collect();
         let (database, tenant) = (ctx.database.clone(), ctx.identity.tenant);
         let style = source.build_style(ctx)?;
-        Ok(Connection { style, reader, database, tenant, table: table.clone(), source, spec, columns })
+        let (table, memory) = (table.clone(), context.memory);
+        Ok(Connection { reader, database, tenant, table, source, spec, function, memory, columns, style })
     }
 
-    /// Whether the source and its secrets are still those that it was opened with.
+    /// Whether the source, its secrets and its function are still those that it was opened with.
     pub(crate) fn is_current(&self, ctx: &QueryContext, table: &TableDef) -> Result<bool> {
         let source = Source::load(&ctx.snapshot.catalog, table)?;
         let spec = source.build_spec(table, |settings| resolve_settings(ctx, settings))?;
@@ -87,11 +94,21 @@ impl Connection {
             && source.columns == self.source.columns
             && spec.format == self.spec.format
             && spec.format_options == self.spec.format_options
-            && spec.options == self.spec.options)
+            && spec.options == self.spec.options
+            && source.function == self.source.function
+            && self.function.as_ref().map_or(Ok(true), |function| function.is_current(ctx, table.owner))?)
     }
 
     pub(crate) async fn read(&mut self, wait: Duration) -> Result<Batch> {
         let mut batch = self.reader.read(wait).await.map_err(|error| redact(&self.spec, error))?;
+        let has_messages = self.source.source_type == "kafka" && batch.chunk.count_rows() > 0;
+        if let Some(function) = self.function.clone().filter(|_| has_messages) {
+            let (spec, messages, mut memory) = (self.spec.clone(), batch.chunk, self.memory.open_reservation());
+            let decoding =
+                tokio::task::spawn_blocking(move || decode_messages(&spec, function, messages, &mut *memory));
+            batch.chunk =
+                decoding.await.map_err(|cause| Error::internal("a plug-in was interrupted").source(cause))??;
+        }
         let has_instants = matches!(self.spec.format.as_deref(), Some("avro" | "parquet"))
             || self.spec.format_options.get("epoch_unit").is_some();
         if has_instants && self.style.zone != Zone::UTC {
@@ -127,6 +144,15 @@ impl Connection {
             Setting::Text(_) => None,
         });
         named.collect()
+    }
+}
+
+/// A call on a blocking thread would outlive the reader.
+impl Drop for Connection {
+    fn drop(&mut self) {
+        if let Some(function) = &self.function {
+            function.stop();
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 //! table's name, owner, columns and privileges. Webhook sources store their rows, and are in `sql/ingest/push`.
 
 pub(crate) mod connection;
+mod plugin;
 mod scan;
 mod statement;
 mod system;
@@ -19,12 +20,16 @@ use sightline_context::query::QueryContext;
 use sightline_context::registry::Registry;
 use sightline_context::stored::{Stored, decode_value};
 use sightline_foreign::options::{Settings, list_secrets};
+use sightline_formats::Plugin;
+use sightline_routines::RoutineUsers;
 use sightline_session::hooks::{BeforeDrop, FeatureStatements};
 use sightline_storage::catalog::{TableDef, TableKind, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_syntax::parser::feature::source::{ExecuteSource, SourceStatement};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId};
+
+use self::plugin::Function;
 
 const TYPES: [&str; 3] = ["file", "http", "kafka"];
 /// The hidden columns of all types.
@@ -39,6 +44,9 @@ pub(crate) struct Source {
     format: Option<String>,
     format_options: Settings,
     options: Settings,
+    /// The OID of its format's function or of its reader. The name in the options may be outdated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    function: Option<u32>,
 }
 
 impl Stored for Source {
@@ -60,8 +68,15 @@ impl Source {
 
     /// Returns its type, which reads files with the privileges of the context's role.
     pub(crate) fn find_type(&self, ctx: &Arc<QueryContext>) -> Result<Arc<dyn SourceType>> {
+        self.find_type_with(ctx, None)
+    }
+
+    /// As [`find_type`](Source::find_type). A type needs the source's function to check a definition, and to read.
+    fn find_type_with(&self, ctx: &Arc<QueryContext>, function: Option<Arc<Function>>) -> Result<Arc<dyn SourceType>> {
+        let plugin = function.map(|function| function as Arc<dyn Plugin>);
         match self.source_type.as_str() {
-            "file" => Ok(crate::files::create_source_type(ctx)),
+            "file" => Ok(crate::files::create_source_type(ctx, plugin)),
+            "http" if let Some(plugin) = &plugin => Ok(Arc::new(sightline_rest::RestWithPlugin(plugin.clone()))),
             "http" => Ok(Arc::new(sightline_rest::Rest)),
             "kafka" => Ok(Arc::new(sightline_kafka::Kafka)),
             other => Err(Error::unsupported(format!("sources of type \"{other}\" are not supported"))),
@@ -116,12 +131,13 @@ pub(crate) fn register(registry: &mut Registry) {
     });
     registry.add(ExternalRows { kind: TableKind::Source, open: scan::open_provider, is_hidden });
     registry.add(BeforeDrop(refuse_used_secrets));
+    registry.add(RoutineUsers(plugin::list_users));
     registry.add(system::RELATION);
     registry.add(DumpStatements(system::list_statements));
 }
 
 fn list_options(source_type: &dyn SourceType) -> Vec<OptionSpec> {
-    [source_type.list_options(), &[time_zone::OPTION]].concat()
+    [source_type.list_options(), &[time_zone::OPTION, plugin::LIMIT_OPTION]].concat()
 }
 
 fn is_hidden(column: &str) -> bool {

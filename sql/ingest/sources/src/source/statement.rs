@@ -15,7 +15,8 @@ use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_session::statement::{done, names, require_level, table};
 use sightline_storage::catalog::{TableDef, TableKind};
-use sightline_storage::cluster::{GATEWAYS_LEVEL, SAFEGUARDS_LEVEL};
+use sightline_storage::cluster::{GATEWAYS_LEVEL, OUTPUTS_LEVEL, SAFEGUARDS_LEVEL};
+use sightline_storage::command::Op;
 use sightline_syntax::copy::copy_tree;
 use sightline_syntax::parser::definition::RenameTo;
 use sightline_syntax::parser::feature::FeatureStatement;
@@ -27,6 +28,7 @@ use sightline_types::ids::ObjectId;
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast::ObjectName;
 
+use super::plugin::READER_OPTION;
 use super::{Source, TYPES, is_hidden, qualify_table};
 use crate::pipeline::sql::run_statement;
 
@@ -97,6 +99,7 @@ async fn create_source(session: &mut Session, create: &CreateSource) -> Result<(
         change_settings(&ctx, specs, &mut source.format_options, options, &[])?;
         source.format = Some(format.clone());
     }
+    source.resolve_function(&ctx)?;
     let mut columns = resolve_columns(&ctx, create)?;
     columns.extend(source_type.list_hidden_columns().into_iter().map(|column| (column.name, column.ty)));
     let table = match exists && create.or_replace {
@@ -108,6 +111,7 @@ async fn create_source(session: &mut Session, create: &CreateSource) -> Result<(
     if let Some(change) = write_column_changes(&ctx, &table, &columns) {
         run_statement(session, &change).await?;
     }
+    move_hidden_columns(session, &name)?;
     let table = names::table(&*session.write_context()?, &name)?;
     let declared = create.columns.iter();
     source.columns = declared.filter_map(|c| Some((table.column(&c.name)?.id.0, c.path.clone()))).collect();
@@ -157,6 +161,18 @@ fn write_column_changes(ctx: &QueryContext, table: &TableDef, columns: &[(String
     (!actions.is_empty()).then(|| format!("ALTER TABLE {} {}", qualify_table(ctx, table), actions.join(", ")))
 }
 
+/// `*` expects the hidden columns at the end. The table has no rows that would have to follow.
+fn move_hidden_columns(session: &mut Session, name: &ObjectName) -> Result<()> {
+    let ctx = session.write_context()?;
+    let old = names::table(&ctx, name)?;
+    let mut table = TableDef { version: old.version + 1, ..TableDef::clone(&old) };
+    table.columns.sort_by_key(|column| is_hidden(&column.name));
+    if table.columns == old.columns {
+        return Ok(());
+    }
+    session.apply(authorize_change(&ctx, &old)?, vec![Op::PutTable(table)])
+}
+
 async fn alter_source(session: &mut Session, table: &TableDef, change: &SourceChange) -> Result<()> {
     let ctx = session.write_context()?;
     authorize_change(&ctx, table)?;
@@ -176,6 +192,14 @@ async fn alter_source(session: &mut Session, table: &TableDef, change: &SourceCh
             return run_statement(session, &statement).await.map(drop);
         }
     }
+    let names_reader = match change {
+        SourceChange::Set(options) => options.iter().any(|(key, _)| key == READER_OPTION),
+        SourceChange::Reset(keys) => keys.iter().any(|key| key == READER_OPTION) && !source.has_plugin_format(),
+        SourceChange::Rename(_) => false,
+    };
+    if names_reader {
+        source.resolve_function(&ctx)?;
+    }
     store_source(session, table, &source)
 }
 
@@ -189,7 +213,11 @@ fn store_source(session: &mut Session, table: &TableDef, source: &Source) -> Res
         require_level(&ctx, SAFEGUARDS_LEVEL, "a source with time_zone")?;
         source.build_style(&ctx)?;
     }
-    source.find_type(&ctx)?.check(&source.build_spec(table, |settings| Ok(mask_settings(settings)))?)?;
+    if source.function.is_some() {
+        require_level(&ctx, OUTPUTS_LEVEL, "a source with FORMAT wasm or a reader")?;
+    }
+    let source_type = source.find_type_with(&ctx, source.open_function(&ctx)?)?;
+    source_type.check(&source.build_spec(table, |settings| Ok(mask_settings(settings)))?)?;
     if let Some(Setting::Secret(oid)) = source.options.get(ROTATED_OPTION)
         && let Some(secret) = catalog.object(ObjectId(*oid))
     {

@@ -1,6 +1,7 @@
 //! `sys.sources`, and sources in a dump.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use serde_json::json;
@@ -42,12 +43,18 @@ pub(super) const RELATION: SystemRelation = SystemRelation::declare(
 
 fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = sightline_push::list_source_rows(ctx)?;
-    for (table, source) in Source::list(&ctx.snapshot.catalog)? {
+    for (table, source) in list_sources(ctx)? {
         if authorize(&ctx.identity, Action::Read(&query::Relation::Table(table.clone()))).is_ok() {
             rows.push(build_row(ctx, table, &source));
         }
     }
     relation.of(rows.into_iter().map(Ok))
+}
+
+fn list_sources(ctx: &QueryContext) -> Result<Vec<(&Arc<TableDef>, Source)>> {
+    let mut sources = Source::list(&ctx.snapshot.catalog)?;
+    sources.iter_mut().try_for_each(|(_, source)| source.update_function_name(&ctx.snapshot.catalog))?;
+    Ok(sources)
 }
 
 fn build_row(ctx: &QueryContext, table: &TableDef, source: &Source) -> Vec<Value> {
@@ -79,7 +86,7 @@ pub(super) fn list_statements(ctx: &QueryContext, table: Option<&TableDef>) -> R
     if table.is_some() {
         return Ok(Vec::new());
     }
-    let sources = Source::list(&ctx.snapshot.catalog)?.into_iter();
+    let sources = list_sources(ctx)?.into_iter();
     let owned = sources.filter(|(table, _)| authorize(&ctx.identity, Action::ChangeTable(table)).is_ok());
     Ok(owned.map(|(table, source)| write_definition(ctx, table, &source).into()).collect())
 }
