@@ -14,38 +14,13 @@ import struct
 import threading
 from collections import namedtuple
 
-FETCH, LIST_OFFSETS, METADATA, SASL_HANDSHAKE, API_VERSIONS, SASL_AUTHENTICATE = (
-    1,
-    2,
-    3,
-    17,
-    18,
-    36,
-)
-VERSIONS = {
-    FETCH: 4,
-    LIST_OFFSETS: 2,
-    METADATA: 4,
-    SASL_HANDSHAKE: 1,
-    API_VERSIONS: 0,
-    SASL_AUTHENTICATE: 0,
-}
+FETCH, LIST_OFFSETS, METADATA, SASL_HANDSHAKE, API_VERSIONS, SASL_AUTHENTICATE = 1, 2, 3, 17, 18, 36
+VERSIONS = {FETCH: 4, LIST_OFFSETS: 2, METADATA: 4, SASL_HANDSHAKE: 1, API_VERSIONS: 0, SASL_AUTHENTICATE: 0}
 PRODUCE, INIT_PRODUCER_ID = 0, 22
 VERSIONS |= {PRODUCE: 3, INIT_PRODUCER_ID: 0}
-(
-    OFFSET_OUT_OF_RANGE,
-    UNKNOWN_TOPIC,
-    TOPIC_DENIED,
-    UNSUPPORTED_MECHANISM,
-    LOGIN_FAILED,
-) = 1, 3, 29, 33, 58
+OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, TOPIC_DENIED, UNSUPPORTED_MECHANISM, LOGIN_FAILED = 1, 3, 29, 33, 58
 LEADER_NOT_AVAILABLE, NOT_LEADER, UNSUPPORTED_VERSION = 5, 6, 35
-MESSAGE_TOO_LARGE, NOT_ENOUGH_REPLICAS, CLUSTER_DENIED, OUT_OF_ORDER_SEQUENCE = (
-    10,
-    19,
-    31,
-    45,
-)
+MESSAGE_TOO_LARGE, NOT_ENOUGH_REPLICAS, CLUSTER_DENIED, OUT_OF_ORDER_SEQUENCE = 10, 19, 31, 45
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 
 Batch = namedtuple("Batch", "base end time data")
@@ -120,71 +95,39 @@ class Partition:
     def stable_end(self):
         return min([self.end, *self.open.values()])
 
-    def append(
-        self, values, time=0, producer=-1, attributes=0, key=None, compress=bytes
-    ):
+    def append(self, values, time=0, producer=-1, attributes=0, key=None, compress=bytes):
         """Adds one batch. A value of `...` is a record that compaction has removed."""
         base, records = self.end, []
         for delta, value in enumerate(values):
             if value is not ...:
-                fields = encode_field(key) + encode_field(
-                    value.encode() if isinstance(value, str) else value
-                )
-                records.append(
-                    encode_field(b"\0\0" + encode_varint(delta) + fields + b"\0")
-                )
+                fields = encode_field(key) + encode_field(value.encode() if isinstance(value, str) else value)
+                records.append(encode_field(b"\0\0" + encode_varint(delta) + fields + b"\0"))
         if producer >= 0:
             attributes |= TRANSACTIONAL
             self.open.setdefault(producer, base)
-        body = struct.pack(
-            "!hiqqqhii",
-            attributes,
-            len(values) - 1,
-            time,
-            time,
-            producer,
-            0,
-            0,
-            len(records),
-        )
+        body = struct.pack("!hiqqqhii", attributes, len(values) - 1, time, time, producer, 0, 0, len(records))
         body += compress(b"".join(records))
-        data = struct.pack("!q", base) + encode_bytes(
-            struct.pack("!ibI", self.epoch, 2, compute_crc32c(body)) + body
-        )
+        data = struct.pack("!q", base) + encode_bytes(struct.pack("!ibI", self.epoch, 2, compute_crc32c(body)) + body)
         self.batches.append(Batch(base, base + len(values), time, data))
 
     def store(self, data):
         """Adds a producer's batch, unless it repeats the last one. Returns the error code."""
-        checksum, *_, time, producer, _, first, count = struct.unpack_from(
-            "!Ihiqqqhii", data, 17
-        )
+        checksum, *_, time, producer, _, first, count = struct.unpack_from("!Ihiqqqhii", data, 17)
         assert checksum == compute_crc32c(data[21:])
         if producer >= 0:
-            last, numbers = (
-                self.sequences.get(producer, range(0)),
-                range(first, first + count),
-            )
+            last, numbers = self.sequences.get(producer, range(0)), range(first, first + count)
             if numbers == last:
                 return 0
             if first != last.stop:
                 return OUT_OF_ORDER_SEQUENCE
             self.sequences[producer] = numbers
-        self.batches.append(
-            Batch(
-                self.end, self.end + count, time, struct.pack("!q", self.end) + data[8:]
-            )
-        )
+        self.batches.append(Batch(self.end, self.end + count, time, struct.pack("!q", self.end) + data[8:]))
         return 0
 
     def end_transaction(self, producer, commits):
         if not commits:
             self.aborted.append((producer, self.open[producer], self.end))
-        self.append(
-            [bytes(6)],
-            producer=producer,
-            attributes=CONTROL,
-            key=struct.pack("!hh", 0, commits),
-        )
+        self.append([bytes(6)], producer=producer, attributes=CONTROL, key=struct.pack("!hh", 0, commits))
         del self.open[producer]
 
     def find_offset(self, time):
@@ -197,19 +140,11 @@ class Partition:
         stable_end = self.stable_end
         code = 0 if self.start <= offset <= self.end else OFFSET_OUT_OF_RANGE
         code = code if self.has_leader else NOT_LEADER
-        data = b"".join(
-            batch.data
-            for batch in self.batches
-            if not code and offset < batch.end <= stable_end
-        )
-        aborted = [
-            struct.pack("!qq", producer, first)
-            for producer, first, last in self.aborted
-            if last >= offset
-        ]
-        return struct.pack("!hqq", code, self.end, stable_end) + encode_array(
-            aborted
-        ) + encode_bytes(data), code or data
+        data = b"".join(batch.data for batch in self.batches if not code and offset < batch.end <= stable_end)
+        aborted = [struct.pack("!qq", producer, first) for producer, first, last in self.aborted if last >= offset]
+        return struct.pack("!hqq", code, self.end, stable_end) + encode_array(aborted) + encode_bytes(
+            data
+        ), code or data
 
 
 class ScriptedBroker:
@@ -231,20 +166,14 @@ class ScriptedBroker:
         class Handler(socketserver.BaseRequestHandler):
             def handle(self):
                 self.request.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                with (
-                    tls.wrap_socket(self.request, server_side=True)
-                    if tls
-                    else self.request as connection
-                ):
+                with tls.wrap_socket(self.request, server_side=True) if tls else self.request as connection:
                     broker.serve(connection)
 
         self.server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler)
         self.server.daemon_threads, self.server.handle_error = True, lambda *_: None
         self.advertised = self.server.server_address
         self.brokers = "{}:{}".format(*self.advertised)
-        threading.Thread(
-            target=self.server.serve_forever, args=[0.02], daemon=True
-        ).start()
+        threading.Thread(target=self.server.serve_forever, args=[0.02], daemon=True).start()
 
     def close(self):
         self.closed.set()
@@ -252,30 +181,18 @@ class ScriptedBroker:
         self.server.server_close()
 
     def serve(self, connection):
-        handlers = {
-            METADATA: self.describe_topic,
-            LIST_OFFSETS: self.list_offsets,
-            FETCH: self.fetch,
-        }
+        handlers = {METADATA: self.describe_topic, LIST_OFFSETS: self.list_offsets, FETCH: self.fetch}
         handlers[INIT_PRODUCER_ID] = self.grant_producer_id
         login = Login(self)
         with connection.makefile("rb") as stream:
             # A TLS handshake looks like a huge request, which ends the connection.
-            while (
-                0 < (size := int.from_bytes(stream.read(4))) < 1 << 20
-                and not self.closed.is_set()
-            ):
+            while 0 < (size := int.from_bytes(stream.read(4))) < 1 << 20 and not self.closed.is_set():
                 request = Input(stream.read(size))
                 key, version, correlation = request.unpack("!hhi")
                 request.read_string()
                 if key == API_VERSIONS:
-                    ranges = [
-                        struct.pack("!hhh", each, 0, newest)
-                        for each, newest in VERSIONS.items()
-                    ]
-                    response = struct.pack(
-                        "!h", UNSUPPORTED_VERSION if version else 0
-                    ) + encode_array(ranges)
+                    ranges = [struct.pack("!hhh", each, 0, newest) for each, newest in VERSIONS.items()]
+                    response = struct.pack("!h", UNSUPPORTED_VERSION if version else 0) + encode_array(ranges)
                 elif key == SASL_HANDSHAKE:
                     response = login.choose_mechanism(request)
                 elif key == SASL_AUTHENTICATE:
@@ -287,38 +204,21 @@ class ScriptedBroker:
                 else:
                     # The time for which the client is throttled.
                     response = bytes(4) + handlers[key](request)
-                connection.sendall(
-                    encode_bytes(struct.pack("!i", correlation) + response)
-                )
+                connection.sendall(encode_bytes(struct.pack("!i", correlation) + response))
 
     def describe_topic(self, request):
         topic = request.read_string() if request.unpack("!i")[0] > 0 else self.topic
         code = self.topic_error if topic == self.topic else UNKNOWN_TOPIC
         if self.topic_misses:
             code, self.topic_misses = UNKNOWN_TOPIC, self.topic_misses - 1
-        (host, port), one, null = (
-            self.advertised,
-            struct.pack("!i", 1),
-            struct.pack("!h", -1),
-        )
-        brokers = encode_array(
-            [one + encode_string(host) + struct.pack("!i", port) + null]
-        )
-        states = [
-            (0, 1) if each.has_leader else (LEADER_NOT_AVAILABLE, -1)
-            for each in self.partitions
-            if not code
-        ]
+        (host, port), one, null = self.advertised, struct.pack("!i", 1), struct.pack("!h", -1)
+        brokers = encode_array([one + encode_string(host) + struct.pack("!i", port) + null])
+        states = [(0, 1) if each.has_leader else (LEADER_NOT_AVAILABLE, -1) for each in self.partitions if not code]
         partitions = [
             struct.pack("!hii", error, number, leader) + encode_array([one]) * 2
             for number, (error, leader) in enumerate(states)
         ]
-        described = (
-            struct.pack("!h", code)
-            + encode_string(topic)
-            + b"\0"
-            + encode_array(partitions)
-        )
+        described = struct.pack("!h", code) + encode_string(topic) + b"\0" + encode_array(partitions)
         return brokers + null + one + encode_array([described])
 
     def grant_producer_id(self, _request):
@@ -331,15 +231,8 @@ class ScriptedBroker:
         outcomes = []
         for _ in range(request.unpack("!i")[0]):
             number, size = request.unpack("!ii")
-            data, fault = (
-                request.read(size),
-                self.produce_faults.pop(0) if self.produce_faults else 0,
-            )
-            outcomes.append(
-                struct.pack(
-                    "!ihqq", number, fault or self.partitions[number].store(data), 0, -1
-                )
-            )
+            data, fault = request.read(size), self.produce_faults.pop(0) if self.produce_faults else 0
+            outcomes.append(struct.pack("!ihqq", number, fault or self.partitions[number].store(data), 0, -1))
             if fault is None:
                 raise ConnectionAbortedError
         return encode_array([encode_string(self.topic) + encode_array(outcomes)])
@@ -348,25 +241,16 @@ class ScriptedBroker:
         _replica, isolation = request.unpack("!ib")
         assert isolation == 1
         wanted = request.read_partitions("!iq")
-        found = [
-            struct.pack("!ihqq", n, 0, -1, self.partitions[n].find_offset(time))
-            for n, time in wanted
-        ]
+        found = [struct.pack("!ihqq", n, 0, -1, self.partitions[n].find_offset(time)) for n, time in wanted]
         return encode_array([encode_string(self.topic) + encode_array(found)])
 
     def fetch(self, request):
         *_, isolation = request.unpack("!iiiib")
         assert isolation == 1
-        fetched = {
-            n: self.partitions[n].fetch(offset)
-            for n, offset, _ in request.read_partitions("!iqi")
-        }
+        fetched = {n: self.partitions[n].fetch(offset) for n, offset, _ in request.read_partitions("!iqi")}
         if not any(is_ready for _, is_ready in fetched.values()):
             self.closed.wait(0.05)
-        found = [
-            struct.pack("!i", number) + response
-            for number, (response, _) in fetched.items()
-        ]
+        found = [struct.pack("!i", number) + response for number, (response, _) in fetched.items()]
         return encode_array([encode_string(self.topic) + encode_array(found)])
 
 
@@ -385,20 +269,12 @@ class Login:
     def authenticate(self, request):
         message = request.read(request.unpack("!i")[0]).decode()
         step = (
-            self.check_plain
-            if self.mechanism == "PLAIN"
-            else self.check_proof
-            if self.transcript
-            else self.challenge
+            self.check_plain if self.mechanism == "PLAIN" else self.check_proof if self.transcript else self.challenge
         )
         reply = step(message)
         # The error repeats the request, which the client must not show.
         error = encode_string(repr(message) if reply is None else "")
-        return (
-            struct.pack("!h", LOGIN_FAILED if reply is None else 0)
-            + error
-            + encode_bytes((reply or "").encode())
-        )
+        return struct.pack("!h", LOGIN_FAILED if reply is None else 0) + error + encode_bytes((reply or "").encode())
 
     def check_plain(self, message):
         self.is_complete = message.split("\0")[1:] == [self.user, self.password]
@@ -417,16 +293,10 @@ class Login:
         reply, _, proof = message.rpartition(",p=")
         transcript = f"{self.transcript},{reply}".encode()
         salted = hashlib.pbkdf2_hmac(digest, self.password.encode(), self.salt, 4096)
-        client_key, server_key = (
-            hmac.digest(salted, name, digest) for name in (b"Client Key", b"Server Key")
-        )
+        client_key, server_key = (hmac.digest(salted, name, digest) for name in (b"Client Key", b"Server Key"))
         mask = hmac.digest(hashlib.new(digest, client_key).digest(), transcript, digest)
-        if base64.b64decode(proof) != bytes(
-            a ^ b for a, b in zip(client_key, mask, strict=True)
-        ):
+        if base64.b64decode(proof) != bytes(a ^ b for a, b in zip(client_key, mask, strict=True)):
             return None
         self.is_complete = True
-        signature = hmac.digest(
-            b"wrong" if self.broker.signs_wrongly else server_key, transcript, digest
-        )
+        signature = hmac.digest(b"wrong" if self.broker.signs_wrongly else server_key, transcript, digest)
         return "v=" + base64.b64encode(signature).decode()

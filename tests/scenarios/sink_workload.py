@@ -67,19 +67,13 @@ class SinkTest(ServerTest):
         self.db.run(sql)
         deadline = time.monotonic() + 30
         while (state := self.db.run(STATE)) != "running|0|":
-            self.assertFalse(
-                state.startswith("paused") or time.monotonic() > deadline, state
-            )
+            self.assertFalse(state.startswith("paused") or time.monotonic() > deadline, state)
             time.sleep(0.02)
 
     def pause_by(self, sql):
         """Runs SQL that makes the sink pause, and returns the reason."""
         self.db.run(sql)
-        return wait_for(
-            lambda: self.db.run(
-                "SELECT reason FROM sys.sinks WHERE name = 's' AND state = 'paused'"
-            )
-        )
+        return wait_for(lambda: self.db.run("SELECT reason FROM sys.sinks WHERE name = 's' AND state = 'paused'"))
 
     def run_alone(self, sql):
         with contextlib.closing(self.server.connect(self.tenant)) as connection:

@@ -1,18 +1,12 @@
 """Sinks of TYPE postgres, against a real PostgreSQL."""
 
+import signal
 import subprocess
 
 from cluster import Cluster, ClusterTest
 from databases import Postgres, Postgres18
 from harness import wait_for
-from sink_workload import (
-    ACCOUNT_ROWS,
-    ACCOUNTS,
-    STATE,
-    SinkTest,
-    change_accounts,
-    wait_batches,
-)
+from sink_workload import ACCOUNT_ROWS, ACCOUNTS, STATE, SinkTest, change_accounts, wait_batches
 
 # The triggers name their table without a schema, as users do.
 AUDITED = """
@@ -31,7 +25,8 @@ AUDIT_BATCHES = """
 # Batches that do not advance, versions that a row got twice or out of order, and writes without a position.
 REPEATS = """
     SELECT (SELECT count(*) FROM batches a JOIN batches b ON b.n > a.n
-            WHERE b.position->'batch' <= a.position->'batch' OR b.position#>'{mark,index}' <= a.position#>'{mark,index}'),
+            WHERE b.position->'batch' <= a.position->'batch'
+               OR b.position#>'{mark,index}' <= a.position#>'{mark,index}'),
            (SELECT count(*) FROM audit a JOIN audit b USING (id) WHERE b.n > a.n AND b.version <= a.version),
            (SELECT count(*) FROM audit WHERE n > 100 AND xid NOT IN (SELECT xid FROM batches))"""
 COLUMNS = """SELECT string_agg(attname || ' ' || format_type(atttypid, atttypmod), ', ' ORDER BY attnum)
@@ -75,8 +70,9 @@ class Tables(TableTest):
             ALTER DATABASE {self.tenant} SET IntervalStyle = sql_standard;
             ALTER DATABASE {self.tenant} SET standard_conforming_strings = off""")
         self.db.run(r"""CREATE TYPE mood AS ENUM ('sad', 'so "so"'); CREATE DOMAIN age AS smallint CHECK (VALUE > 0);
-            CREATE TABLE t (id bigint PRIMARY KEY, "姓名" varchar(40), "order" text[], counts int[], doc jsonb, raw json,
-              price numeric(8,2), big numeric, data bytea, mood mood, moods mood[], age age, at timestamptz,
+            CREATE TABLE t (id bigint PRIMARY KEY, "姓名" varchar(40), "order" text[], counts int[], doc jsonb,
+              raw json, price numeric(8,2), big numeric, data bytea, mood mood,
+              moods mood[], age age, at timestamptz,
               local timestamp(3), day date, span interval, ratio float8, flag bool, uid uuid, ip inet, v vector(2));
             INSERT INTO t VALUES (1, E'张三 "O''Neil"\t\\N\r\n\\.', ARRAY['a,b', NULL, 'NULL', '', E'\\"'], '{1,NULL}',
               '{"键": ["\n", 1.50]}', '{"b":  1, "a": 2}', -12.5, 1e40 + 0.001, '\x005c0aff', 'so "so"', '{sad}', 7,
@@ -91,31 +87,19 @@ class Tables(TableTest):
             "at timestamp with time zone, local timestamp(3) without time zone, day date, span interval, "
             "ratio double precision, flag boolean, uid uuid, ip inet, v text",
         )
-        self.assertEqual(
-            self.remote.rows(f"TABLE {table} ORDER BY id"),
-            self.db.rows("TABLE t ORDER BY id"),
-        )
+        self.assertEqual(self.remote.rows(f"TABLE {table} ORDER BY id"), self.db.rows("TABLE t ORDER BY id"))
         self.send("UPDATE t SET id = 3 - id; INSERT INTO t (id) VALUES (3)")
-        self.assertEqual(
-            self.remote.rows(f"TABLE {table} ORDER BY id"),
-            self.db.rows("TABLE t ORDER BY id"),
-        )
-        self.assertEqual(
-            self.db.run("SELECT guarantee, rows_sent FROM sys.sinks"), "exactly once|5"
-        )
+        self.assertEqual(self.remote.rows(f"TABLE {table} ORDER BY id"), self.db.rows("TABLE t ORDER BY id"))
+        self.assertEqual(self.db.run("SELECT guarantee, rows_sent FROM sys.sinks"), "exactly once|5")
 
     def test_keys_with_nulls_and_tables_without_a_key(self):
         self.remote.run("CREATE PUBLICATION everything FOR ALL TABLES")
         self.db.run("""CREATE TABLE t (a int, b text, n int);
             INSERT INTO t VALUES (1, 'x', 1), (1, NULL, 2), (NULL, 'x', 3), (NULL, NULL, 4), (1, '', 5)""")
         self.send(define_sink("t KEY (a, b)"))
-        self.send(
-            "UPDATE t SET n = n + 10; DELETE FROM t WHERE n = 13; INSERT INTO t VALUES (2, NULL, 6)"
-        )
+        self.send("UPDATE t SET n = n + 10; DELETE FROM t WHERE n = 13; INSERT INTO t VALUES (2, NULL, 6)")
         self.assert_same("TABLE t ORDER BY n")
-        self.assertRegex(
-            self.remote.error("INSERT INTO t VALUES (NULL, NULL, 0)"), "^23505"
-        )
+        self.assertRegex(self.remote.error("INSERT INTO t VALUES (NULL, NULL, 0)"), "^23505")
         self.remote.run("INSERT INTO t VALUES (NULL, 'stray', 0), (9, NULL, 0)")
         self.send("ALTER SINK s RESTART")
         self.assert_same("TABLE t ORDER BY n")
@@ -130,13 +114,9 @@ class Tables(TableTest):
 
     def test_columns_are_followed(self):
         self.send(f"{ACCOUNTS}; {define_sink()}")
-        self.send(
-            "ALTER TABLE t ADD price numeric(4,1); UPDATE t SET price = 1.5 WHERE id = 1"
-        )
+        self.send("ALTER TABLE t ADD price numeric(4,1); UPDATE t SET price = 1.5 WHERE id = 1")
         self.assertEqual(self.db.run(COPY_REASON), "")
-        self.send(
-            "ALTER TABLE t ALTER price TYPE numeric(8,3); UPDATE t SET price = 1.234 WHERE id = 2"
-        )
+        self.send("ALTER TABLE t ALTER price TYPE numeric(8,3); UPDATE t SET price = 1.234 WHERE id = 2")
         self.assert_same("TABLE t ORDER BY id")
         self.remote.run("ALTER TABLE t DROP note")
         self.send("DELETE FROM t WHERE id = 3")
@@ -155,60 +135,32 @@ class Tables(TableTest):
             CREATE TABLE t (remark text DEFAULT 'none', code text NOT NULL, size size,
               id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, UNIQUE (code) DEFERRABLE);
             GRANT SELECT, INSERT, UPDATE, DELETE ON t TO clerk""")
-        self.assertIn(
-            "permission denied for schema public", self.pause_by(define_sink())
-        )
+        self.assertIn("permission denied for schema public", self.pause_by(define_sink()))
         self.remote.run("GRANT CREATE ON SCHEMA public TO clerk")
         self.send("RESUME SINK s")
-        self.remote.run(
-            "UPDATE t SET remark = 'mine' WHERE id = 1; REVOKE CREATE ON SCHEMA public FROM clerk"
-        )
-        self.send(
-            "UPDATE t SET code = CASE id WHEN 1 THEN 'b' WHEN 2 THEN 'a' ELSE code END"
-        )
-        self.assertIn(
-            "not-null constraint", self.pause_by("INSERT INTO t VALUES (4, 'S', NULL)")
-        )
-        self.assertIn(
-            "enum size",
-            self.pause_by(
-                "UPDATE t SET code = 'd', size = 'XL' WHERE id = 4; RESUME SINK s"
-            ),
-        )
+        self.remote.run("UPDATE t SET remark = 'mine' WHERE id = 1; REVOKE CREATE ON SCHEMA public FROM clerk")
+        self.send("UPDATE t SET code = CASE id WHEN 1 THEN 'b' WHEN 2 THEN 'a' ELSE code END")
+        self.assertIn("not-null constraint", self.pause_by("INSERT INTO t VALUES (4, 'S', NULL)"))
+        self.assertIn("enum size", self.pause_by("UPDATE t SET code = 'd', size = 'XL' WHERE id = 4; RESUME SINK s"))
         self.remote.run("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
-        self.assertIn(
-            "row-level security",
-            self.pause_by("DELETE FROM t WHERE id = 4; RESUME SINK s"),
-        )
+        self.assertIn("row-level security", self.pause_by("DELETE FROM t WHERE id = 4; RESUME SINK s"))
         self.remote.run("ALTER TABLE t DISABLE ROW LEVEL SECURITY")
         self.send("RESUME SINK s")
         # A copy leaves equal rows untouched.
         before = self.remote.run("SELECT xmin, * FROM t ORDER BY id")
         self.send("ALTER SINK s RESTART")
         self.assertEqual(self.remote.run("SELECT xmin, * FROM t ORDER BY id"), before)
-        self.assertEqual(
-            self.remote.run("TABLE t ORDER BY id"), "mine|b|S|1\nnone|a|L|2\nnone|c|L|3"
-        )
+        self.assertEqual(self.remote.run("TABLE t ORDER BY id"), "mine|b|S|1\nnone|a|L|2\nnone|c|L|3")
 
     def test_rows_of_others_are_replaced_only_on_request(self):
-        self.remote.run(
-            "CREATE TABLE t (id int, note text); INSERT INTO t VALUES (1, 'a'), (1, 'b'), (500, 'c')"
-        )
-        self.assertIn(
-            "has rows that this sink did not write",
-            self.pause_by(f"{ACCOUNTS}; {define_sink()}"),
-        )
+        self.remote.run("CREATE TABLE t (id int, note text); INSERT INTO t VALUES (1, 'a'), (1, 'b'), (500, 'c')")
+        self.assertIn("has rows that this sink did not write", self.pause_by(f"{ACCOUNTS}; {define_sink()}"))
         self.assertEqual(self.remote.run("TABLE t"), "1|a\n1|b\n500|c")
         self.send("ALTER SINK s SET (replace_rows = true); RESUME SINK s")
         self.assert_same()
 
         self.db.run(f"ALTER SINK s RESET (replace_rows); {define_sink(name='other')}")
-        wait_for(
-            lambda: (
-                "did not write"
-                in self.db.run("SELECT reason FROM sys.sinks WHERE state = 'paused'")
-            )
-        )
+        wait_for(lambda: "did not write" in self.db.run("SELECT reason FROM sys.sinks WHERE state = 'paused'"))
         self.remote.run("DROP TABLE t; CREATE TABLE t AS SELECT 500 AS id")
         self.assertIn("did not write", self.pause_by("DELETE FROM t WHERE id = 1"))
         self.assertEqual(self.remote.run("TABLE t"), "500")
@@ -218,29 +170,10 @@ class Tables(TableTest):
 
     def test_a_restored_destination_catches_up(self):
         self.send(f"{ACCOUNTS}; {define_sink()}")
-        login = [
-            "-h",
-            self.pg.host,
-            "-p",
-            str(self.pg.port),
-            "-U",
-            "postgres",
-            self.tenant,
-        ]
-        dump = subprocess.run(
-            [self.pg.bin / "pg_dump", "--clean", *login],
-            check=True,
-            capture_output=True,
-        ).stdout
-        self.send(
-            "DELETE FROM t WHERE id > 50; UPDATE t SET note = 'later' WHERE id < 9"
-        )
-        subprocess.run(
-            [self.pg.bin / "psql", "-X", *login],
-            input=dump,
-            check=True,
-            capture_output=True,
-        )
+        login = ["-h", self.pg.host, "-p", str(self.pg.port), "-U", "postgres", self.tenant]
+        dump = subprocess.run([self.pg.bin / "pg_dump", "--clean", *login], check=True, capture_output=True).stdout
+        self.send("DELETE FROM t WHERE id > 50; UPDATE t SET note = 'later' WHERE id < 9")
+        subprocess.run([self.pg.bin / "psql", "-X", *login], input=dump, check=True, capture_output=True)
         self.assertEqual(self.remote.run("SELECT count(*) FROM t"), "100")
         self.send("INSERT INTO t VALUES (200, 1, 'last')")
         self.assert_same()
@@ -248,25 +181,14 @@ class Tables(TableTest):
 
     def test_an_emptied_or_dropped_table_is_filled_again(self):
         self.send(f"{ACCOUNTS}; " + define_sink(options=", schema = 'copies'"))
-        for number, damage in enumerate(
-            ["TRUNCATE copies.t", "DROP TABLE copies.t", "DROP SCHEMA copies CASCADE"],
-            1,
-        ):
+        for number, damage in enumerate(["TRUNCATE copies.t", "DROP TABLE copies.t", "DROP SCHEMA copies CASCADE"], 1):
             self.remote.run(damage)
             self.send(f"DELETE FROM t WHERE id = {number}")
-            self.assertEqual(
-                self.remote.rows("TABLE copies.t ORDER BY id"),
-                self.db.rows(ACCOUNT_ROWS),
-            )
+            self.assertEqual(self.remote.rows("TABLE copies.t ORDER BY id"), self.db.rows(ACCOUNT_ROWS))
 
     def test_a_closed_connection_is_replaced(self):
         self.send(f"{ACCOUNTS}; {define_sink()}")
-        self.assertEqual(
-            self.remote.run(
-                f"SELECT state, pg_terminate_backend(pid, 10000) {SESSIONS}"
-            ),
-            "idle|t",
-        )
+        self.assertEqual(self.remote.run(f"SELECT state, pg_terminate_backend(pid, 10000) {SESSIONS}"), "idle|t")
         self.send("DELETE FROM t WHERE id > 50")
         self.assert_same()
 
@@ -278,9 +200,7 @@ class Tables(TableTest):
             ("table = 'sightline_sinks'", "42939"),
             ("replace_rows = 'maybe'", "22023 .*replace_rows"),
         ]:
-            self.assertRegex(
-                self.db.error(define_sink(options=f", {options}")), f"^{expected}"
-            )
+            self.assertRegex(self.db.error(define_sink(options=f", {options}")), f"^{expected}")
         self.remote.run("CREATE VIEW t AS SELECT 1 AS id")
         self.assertIn("is not a table", self.pause_by(define_sink()))
 
@@ -292,9 +212,7 @@ class Soak(TableTest):
         self.remote.run(AUDIT_BATCHES)
         self.change_through_ten_kills()
         self.assert_same()
-        self.assertEqual(
-            (self.remote.run(REPEATS), self.db.run(COPY_REASON)), ("0|0|0", "")
-        )
+        self.assertEqual((self.remote.run(REPEATS), self.db.run(COPY_REASON)), ("0|0|0", ""))
 
     def test_crashes_of_the_destination(self):
         self.send(f"{ACCOUNTS}; {define_sink()}")
@@ -330,16 +248,28 @@ class Soak(TableTest):
         self.send(f"{ACCOUNTS}; {define_sink()}")
         rival = self.pg.connect(self.tenant)
         self.addCleanup(rival.close)
-        rival.run(
-            "BEGIN; UPDATE sightline_sinks SET position = '{}', stream = 0, sink_name = 'rival'"
-        )
+        rival.run("BEGIN; UPDATE sightline_sinks SET position = '{}', stream = 0, sink_name = 'rival'")
         self.db.run("DELETE FROM t")
-        wait_for(
-            lambda: self.remote.run(f"SELECT 1 {SESSIONS} AND wait_event_type = 'Lock'")
-        )
+        wait_for(lambda: self.remote.run(f"SELECT 1 {SESSIONS} AND wait_event_type = 'Lock'"))
         rival.run("COMMIT")
         self.assertIn("did not write", self.pause_by("SELECT"))
         self.assertEqual(self.remote.run("SELECT count(*) FROM t"), "100")
+
+    def test_a_sender_that_hangs_loses_its_locks(self):
+        self.send(f"{ACCOUNTS}; {define_sink()}")
+        rival = self.pg.connect(self.tenant)
+        self.addCleanup(rival.close)
+        rival.run("BEGIN; LOCK TABLE t")
+        self.db.run("DELETE FROM t WHERE id > 5")
+        wait_for(lambda: self.remote.run(f"SELECT 1 {SESSIONS} AND wait_event_type = 'Lock'"))
+        self.server.process.send_signal(signal.SIGSTOP)
+        try:
+            rival.run("COMMIT")
+            rival.run("SET lock_timeout = '30s'; SELECT FROM sightline_sinks FOR UPDATE")
+        finally:
+            self.server.process.send_signal(signal.SIGCONT)
+        self.send()
+        self.assert_same()
 
 
 class Version18(Tables):
@@ -353,9 +283,7 @@ class Failover(ClusterTest):
         pg.run(AUDITED)
         cluster = self.enterContext(Cluster(3, outbound_allow="127.0.0.1"))
         cluster.balance()
-        cluster.run_once(
-            f"{ACCOUNTS}; {define_server(pg, 'postgres')}; {define_sink()}"
-        )
+        cluster.run_once(f"{ACCOUNTS}; {define_server(pg, 'postgres')}; {define_sink()}")
         wait_for(lambda: cluster.run(STATE) == "running|0|", 90)
         pg.run(AUDIT_BATCHES)
         with change_accounts(cluster.run_once):
