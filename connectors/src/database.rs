@@ -13,6 +13,9 @@ use crate::options::{OptionSpec, Options};
 
 pub type Chunks = BoxStream<'static, Result<Chunk>>;
 
+/// Tells whether a snapshot has seen the transaction of an [`Event::Begin`]. None if the source cannot tell.
+pub type Visibility = Box<dyn Fn(u64) -> Option<bool> + Send + Sync>;
+
 /// A name after `FOREIGN DATA WRAPPER`. `server` is always the options of `CREATE SERVER`. Each call opens its own connection.
 #[async_trait]
 pub trait Wrapper: Send + Sync {
@@ -102,6 +105,17 @@ pub trait Wrapper: Send + Sync {
         _spec: &CaptureSpec,
         _table: &RemoteTable,
     ) -> Result<Chunks> {
+        Err(refuse_single_table())
+    }
+
+    /// As [`copy_table`](Self::copy_table) for a table without a key, whose changes must not be applied twice. It reads one snapshot.
+    async fn snapshot_table(
+        &self,
+        _context: &Context,
+        _server: &Options,
+        _spec: &CaptureSpec,
+        _table: &RemoteTable,
+    ) -> Result<(Chunks, Visibility)> {
         Err(refuse_single_table())
     }
 
@@ -218,6 +232,8 @@ pub struct CaptureSpec {
 /// 2. It holds back the table's changes from there, and reads its rows with [`Wrapper::copy_table`].
 /// 3. It calls [`set_fence`](Self::set_fence), and reads on to the next fence. No copied row is newer than that.
 /// 4. It applies the changes to the copied rows. Each replaces a whole row, so it does not matter which the copy had seen.
+///
+/// A table without a key is read with [`Wrapper::snapshot_table`] instead, and the changes that the snapshot has seen are skipped.
 #[async_trait]
 pub trait Capture: Send {
     /// Returns the next events; none if nothing happened within `wait`.
@@ -260,12 +276,17 @@ pub enum Event {
         table: usize,
         chunk: Chunk,
     },
-    /// An insert or update. `old_key` is set if the key changed.
+    /// Precedes a transaction's first change of a table without a key. Only a [`Visibility`] interprets the number.
+    Begin {
+        transaction: u64,
+    },
+    /// An insert or update. `old_key` is set if the key changed. In a table without a key, each update has the whole old row there.
     Upsert {
         table: usize,
         old_key: Option<Vec<Cell>>,
         row: Vec<Cell>,
     },
+    /// In a table without a key, `key` is the whole row, and only one of several equal rows goes.
     Delete {
         table: usize,
         key: Vec<Cell>,

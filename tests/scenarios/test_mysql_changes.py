@@ -2,6 +2,7 @@
 
 import contextlib
 import signal
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -47,6 +48,53 @@ class Changes(MysqlTest):
             self.db.run("RESUME SUBSCRIPTION s")
             self.assert_others_go_on()
             self.assertEqual(self.list_causes(), [], clauses)
+
+    def test_a_table_without_a_key_is_a_multiset(self):
+        self.run_remote("CREATE TABLE bag (n int, v text); INSERT INTO bag VALUES (1, 'a'), (1, 'a'), (1, 'A')")
+        self.subscribe("bag, other")
+        for statements in [
+            "DELETE FROM bag WHERE v = BINARY 'a' LIMIT 1; INSERT INTO bag VALUES (2, NULL), (2, NULL)",
+            "ALTER TABLE bag ADD w int DEFAULT 7 FIRST, ADD INDEX i (n); UPDATE bag SET v = 'b' WHERE n = 2 LIMIT 1",
+            "ALTER TABLE bag CHANGE w x bigint, DROP INDEX i; UPDATE bag SET n = n + 2, x = n",
+            "ALTER TABLE bag DROP x; DELETE FROM bag WHERE v IS NULL",
+            "TRUNCATE bag; INSERT INTO bag VALUES (5, 'e'), (6, 'f')",
+        ]:
+            self.run_remote(statements)
+            self.wait_until_equal("SELECT n, ascii(v) FROM bag ORDER BY 1, coalesce(ascii(v), 0)")
+        self.assertEqual(self.list_causes(), [])
+        self.run_remote("ALTER TABLE bag ADD PRIMARY KEY (n)")
+        self.wait_for_rows("SELECT key FROM sys.subscription_tables WHERE remote_table = 'bag'", [("{n}",)])
+
+    def test_a_busy_table_without_a_key_is_copied_exactly(self):
+        self.run_remote("CREATE TABLE bag (n int)")
+        stopping = threading.Event()
+
+        def keep_writing(n):
+            with self.source.connect(self.tenant) as connection, connection.cursor() as cursor:
+                while not stopping.wait(0.001):
+                    cursor.execute(f"INSERT INTO bag VALUES ({n}), ({n})")
+                    cursor.execute(f"DELETE FROM bag WHERE n = {n} LIMIT 1")
+
+        def read_copied_at():
+            return self.db.run("""SELECT copied_at FROM sys.subscription_tables
+                                  WHERE remote_table = 'bag' AND table_state = 'running'""")
+
+        for statement in ["", "RESTART TABLE bag", "RESTART TABLE bag", "RESTART"]:
+            stopping.clear()
+            with ThreadPoolExecutor() as pool:
+                writers, earlier = [pool.submit(keep_writing, n) for n in range(3)], read_copied_at()
+                try:
+                    if statement:
+                        self.db.run(f"ALTER SUBSCRIPTION s {statement}")
+                    else:
+                        self.subscribe("bag, other")
+                    wait_for(lambda earlier=earlier: read_copied_at() not in ("", earlier), 60)
+                finally:
+                    stopping.set()
+            for writer in writers:
+                writer.result()
+            self.wait_until_equal("SELECT n, count(*) FROM bag GROUP BY n ORDER BY n")
+        self.assertNotIn("lacks a row", "".join(self.list_causes()))
 
     def test_alterations_that_change_values_are_copied(self):
         self.subscribe("t, other")

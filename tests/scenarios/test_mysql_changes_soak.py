@@ -39,6 +39,32 @@ class OracleChanges(test_mysql_changes.Changes):
         query = "SELECT position::jsonb ->> 'gtid_set' FROM sys.subscriptions"
         self.wait_for_rows(query, self.run_remote("SELECT @@global.gtid_executed"))
 
+    def test_a_table_without_a_key_that_is_always_written_needs_a_lock(self):
+        self.run_remote("CREATE TABLE bag (n int)")
+        self.run_remote("SET GLOBAL sync_binlog = 1, GLOBAL binlog_group_commit_sync_delay = 50000")
+        self.addCleanup(self.run_remote, "SET GLOBAL sync_binlog = 0, GLOBAL binlog_group_commit_sync_delay = 0")
+        stopping = threading.Event()
+
+        def keep_inserting(pause):
+            with self.source.connect(self.tenant) as connection, connection.cursor() as cursor:
+                while not stopping.wait(pause):
+                    cursor.execute("INSERT INTO bag VALUES (1)")
+
+        with ThreadPoolExecutor(8) as pool:
+            writers = [pool.submit(keep_inserting, n * 0.013) for n in range(8)]
+            try:
+                self.subscribe("bag, other")
+                wait_for(lambda: "grant LOCK TABLES" in self.read_table("bag"), 60)
+                self.assert_others_go_on()
+                self.run_remote(f"GRANT LOCK TABLES ON `{self.tenant}`.* TO {self.source.user}")
+                wait_for(lambda: self.read_table("bag") == "running|", 60)
+            finally:
+                stopping.set()
+        for writer in writers:
+            writer.result()
+        self.wait_until_equal("SELECT count(*) FROM bag")
+        self.assertNotEqual(self.run_remote("SHOW GLOBAL STATUS LIKE 'Com_lock_tables'"), [("Com_lock_tables", "0")])
+
     def test_a_copy_starts_although_some_transaction_is_always_committing(self):
         self.run_remote("SET GLOBAL sync_binlog = 1, GLOBAL binlog_group_commit_sync_delay = 200000")
         self.addCleanup(self.run_remote, "SET GLOBAL sync_binlog = 0, GLOBAL binlog_group_commit_sync_delay = 0")

@@ -159,6 +159,19 @@ class MysqlSource(MysqlTest):
         self.subscribe("t")
         self.wait_for_rows("SELECT * FROM t ORDER BY id", expected + insert(3))
 
+    def test_a_table_without_a_key_finds_its_rows_by_values_of_all_types(self):
+        types = [*TYPES, *self.own_types]
+        columns = ", ".join(f"c{n} {remote}" for n, (remote, *_) in enumerate(types))
+        row = ", ".join(literal for _, literal, _, _ in types)
+        self.run_remote(f"CREATE TABLE t (n int, {columns}); INSERT INTO t VALUES (1, {row}), (1, {row}), (2, {row})")
+        self.subscribe("t")
+        self.run_remote("INSERT INTO t (n) VALUES (3), (3)")
+        for change in ["DELETE FROM t WHERE n = 1 LIMIT 1", "UPDATE t SET n = n + 10", "DELETE FROM t WHERE n > 11"]:
+            self.run_remote(change)
+            self.wait_until_equal("SELECT n FROM t ORDER BY n")
+        self.assertEqual(self.db.rows("TABLE t"), [("11", *(value for *_, value in types))])
+        self.assertEqual(self.list_causes(), [])
+
     def test_conditions_return_the_rows_of_a_local_copy(self):
         self.run_remote(r"""
             CREATE TABLE `a ``t` (id int PRIMARY KEY, word varchar(9), western varchar(9) CHARACTER SET latin1,
@@ -366,12 +379,11 @@ class MysqlSource(MysqlTest):
         self.wait_for_pause("1236")
 
     def test_tables_that_cannot_be_captured_are_refused(self):
-        self.run_remote("""CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE keyless (n int);
+        self.run_remote("""CREATE TABLE parent (id int PRIMARY KEY);
             CREATE TABLE child (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE);
             CREATE TABLE plain (id int PRIMARY KEY) ENGINE = MyISAM;
             CREATE DATABASE unlogged; CREATE TABLE unlogged.t (id int PRIMARY KEY)""")
         for clause, error in [
-            ("TABLES (keyless)", "key"),
             ("TABLES (child)", "^0A000 .*cascading"),
             ("TABLES (plain)", "^0A000 .*InnoDB"),
             ("TABLES (unlogged.t)", "^55000 .*binlog_ignore_db"),

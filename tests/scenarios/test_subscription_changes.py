@@ -211,13 +211,14 @@ class Tables(MigrationTest):
         self.wait_for_table("paused", reason="^42P07")
         self.assertEqual(self.db.run("SELECT count(*) FROM t"), "3")
 
-    def test_a_table_without_a_key_waits_for_one_or_is_excluded(self):
+    def test_a_table_without_a_key_is_copied_or_excluded(self):
         self.remote.run("CREATE TABLE backup AS TABLE t; CREATE TABLE tmp_1 AS TABLE t")
-        self.wait_for_table("paused", "backup", '^55000: remote table "public.backup" has no key')
-        self.assert_others_go_on()
+        self.wait_for_table("running", "backup")
+        self.remote.run("INSERT INTO backup TABLE t")
+        self.wait_for_copy("TABLE backup ORDER BY id")
         self.db.run("ALTER SUBSCRIPTION s RESTART")
-        self.wait_for_table("paused", "tmp_1", "^55000")
-        self.remote.run("ALTER TABLE backup ADD PRIMARY KEY (id)")
+        self.wait_for_copy("TABLE tmp_1 ORDER BY id")
+        self.remote.run("TRUNCATE backup; ALTER TABLE backup ADD PRIMARY KEY (id); INSERT INTO backup TABLE t")
         self.db.run("ALTER SUBSCRIPTION s SET (exclude = 'tmp_*, public.other')")
         self.wait_for_copy("TABLE backup ORDER BY id")
         self.wait_for_result("SELECT remote_table FROM sys.subscription_tables ORDER BY 1", "backup\nt")

@@ -4,6 +4,7 @@ import contextlib
 import os
 import random
 import time
+from collections import Counter
 
 import psycopg
 from databases import Postgres18, Standby
@@ -48,6 +49,8 @@ class Application:
                 f"UPDATE {table} SET {name} = {value} WHERE id BETWEEN {key} AND {key + 20}",
                 f"UPDATE {table} SET id = {self.numbers.randrange(300)} WHERE id = {key}",
                 f"DELETE FROM {table} WHERE id BETWEEN {key} AND {key + 5}",
+                f"DELETE FROM {table} WHERE ctid = (SELECT min(ctid) FROM {table} WHERE id > {key})",
+                f"INSERT INTO {table} SELECT * FROM {table} WHERE id = {key} LIMIT 2 ON CONFLICT DO NOTHING",
             ]
         )
 
@@ -73,7 +76,11 @@ class Application:
                 f"{alter} RENAME TO {new_table}",
                 f"CREATE TABLE {new_table} (id int PRIMARY KEY, {new} {ty}); INSERT INTO {new_table} VALUES (1)",
                 f"CREATE TABLE {new_table} (id int PRIMARY KEY); INSERT INTO {new_table} SELECT id FROM {table}",
+                f"CREATE TABLE {new_table} AS TABLE {table}; ALTER TABLE {new_table} REPLICA IDENTITY FULL",
+                f"{alter} REPLICA IDENTITY FULL, DROP CONSTRAINT {table}_pkey",
+                f"{alter} ADD PRIMARY KEY (id)",
                 f"""CREATE TABLE shadow (LIKE {table} INCLUDING ALL); INSERT INTO shadow SELECT * FROM {table} LIMIT 50;
+                    ALTER TABLE shadow REPLICA IDENTITY FULL;
                     DROP TABLE {table}; ALTER TABLE shadow RENAME TO {table}""",
                 f"DROP TABLE {table}" if table != "t0" else f"TRUNCATE {table}",
                 f"TRUNCATE {table}",
@@ -169,13 +176,14 @@ class Failover(SubscriptionTest):
                 return tables, self.db.run("TABLE sys.subscription_tables"), self.db.run("TABLE sys.subscriptions")
             for table in tables:
                 columns = ", ".join(["id", *application.list_columns(self.remote, table)])
-                query = f"SELECT {columns} FROM {{}} ORDER BY id"
+                query = f"SELECT {columns} FROM {{}}"
                 try:
                     rows, expected = self.db.rows(query.format(copies[table])), self.remote.rows(query.format(table))
                 except psycopg.ProgrammingError as error:
                     return table, str(error)
+                rows, expected = Counter(rows), Counter(expected)
                 if rows != expected:
-                    return table, columns, str(sorted(set(rows) ^ set(expected), key=str))[:600]
+                    return table, columns, str(rows - expected)[:300], str(expected - rows)[:300]
             return None
 
         with contextlib.suppress(AssertionError):
@@ -185,7 +193,8 @@ class Failover(SubscriptionTest):
     def test_random_migrations_and_kills_need_no_person(self):
         numbers = random.Random(os.environ.get("SIGHTLINE_TEST_SEED", "0"))
         application, source, migrations = Application(numbers), self.pg, 0
-        self.subscribe("; ".join(f"CREATE TABLE t{n} (id int PRIMARY KEY, c0 int, c1 text)" for n in range(3)))
+        keyed = "; ".join(f"CREATE TABLE t{n} (id int PRIMARY KEY, c0 int, c1 text)" for n in range(3))
+        self.subscribe(f"{keyed}; CREATE TABLE t3 (id int, c0 int, c1 text); ALTER TABLE t3 REPLICA IDENTITY FULL")
         self.wait_for_slot()
         rounds = max(4, SECONDS // 20)
         for number in range(rounds):

@@ -201,17 +201,18 @@ class Subscriptions(SubscriptionTest):
         self.assertEqual(self.db.run(query), self.remote.run(query))
 
     def test_definitions_are_checked(self):
-        self.remote.run("""CREATE TABLE t (id int PRIMARY KEY, v text); CREATE TABLE keyless (id int);
+        self.remote.run("""CREATE TABLE t (id int PRIMARY KEY, v text);
+            CREATE TABLE keyless (id int PRIMARY KEY, n int);
             INSERT INTO t VALUES (1, 'a'); CREATE SCHEMA other; CREATE TABLE other.t (id int PRIMARY KEY);
-            CREATE PUBLICATION p FOR TABLE t; CREATE PUBLICATION q FOR TABLE keyless; CREATE PUBLICATION empty;
-            CREATE PUBLICATION o FOR TABLE other.t""")
+            CREATE PUBLICATION p FOR TABLE t; CREATE PUBLICATION q FOR TABLE keyless (n);
+            CREATE PUBLICATION empty; CREATE PUBLICATION o FOR TABLE other.t""")
         self.db.run("CREATE TABLE t (own int DEFAULT 7, v text); INSERT INTO t VALUES (1)")
         for clauses, error in {
             "SERVER nowhere PUBLICATION p": "^42704",
             "SERVER pg": "^42601",
             "SERVER pg TABLES (t)": "^22023 .*needs PUBLICATION",
             "SERVER pg PUBLICATION missing": "^42704 publication",
-            "SERVER pg PUBLICATION q": '^55000 remote table "public.keyless" has no key',
+            "SERVER pg PUBLICATION q": '^55000 remote table "public.keyless" has a key that is not published',
             "SERVER pg PUBLICATION empty": "^55000 .*covers no table",
             "SERVER pg PUBLICATION p": "^42P07 .*It has rows",
             "SERVER pg PUBLICATION p, o WITH (schema = 'x')": "^42P07 .*another remote table",

@@ -4,7 +4,7 @@
 //! 2. [`FirstCopy`] reads the tables in that snapshot. A `Commit` with the first point ends the copy.
 //! 3. [`Follower`] reads the log from there, and ends each transaction with a `Commit` that has the position after it.
 //!    Those up to the second point count as one: each change replaces a whole row, so it does not matter which of them
-//!    the snapshot had seen.
+//!    the snapshot had seen. That does not hold without a key, so such a table is detached if one of them changes it.
 //!
 //! Nothing is stored here or on the source. The receiver commits rows together with the position of their `Commit`.
 //! After an error, a crash or a failover of the receiver, a new capture starts from the stored position: at step 1 if
@@ -43,8 +43,8 @@ use sightline_types::error::{Error, Result, SqlState};
 use self::failover::Tracker;
 use self::follower::{Connect, Follower};
 use self::position::Position;
-pub(crate) use self::snapshot::copy_table;
 use self::snapshot::{FirstCopy, hold_definition, read_log_end, start_snapshot};
+pub(crate) use self::snapshot::{copy_table, snapshot_table};
 use self::tables::{Captured, blame_table, find_schema, is_missing, read_capturable, report_change, sum_checksums};
 use crate::connection::Connection;
 

@@ -19,7 +19,7 @@ mod values;
 use async_trait::async_trait;
 use sightline_connectors::Context;
 use sightline_connectors::database::{
-    Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteTable, Scan, Surveyed, Wrapper,
+    Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteTable, Scan, Surveyed, Visibility, Wrapper,
 };
 use sightline_connectors::network::tls::{SSLMODE, SSLROOTCERT};
 use sightline_connectors::options::{OptionSpec, Options};
@@ -143,6 +143,16 @@ impl Wrapper for Mysql {
         table: &RemoteTable,
     ) -> Result<Chunks> {
         capture::copy_table(connect(context, server).await?, table).await
+    }
+
+    async fn snapshot_table(
+        &self,
+        context: &Context,
+        server: &Options,
+        _spec: &CaptureSpec,
+        table: &RemoteTable,
+    ) -> Result<(Chunks, Visibility)> {
+        capture::snapshot_table(connect(context, server).await?, table).await
     }
 
     /// The server stores nothing for a reader of its log.

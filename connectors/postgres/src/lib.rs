@@ -17,7 +17,7 @@ mod types;
 use async_trait::async_trait;
 use sightline_connectors::Context;
 use sightline_connectors::database::{
-    Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteIds, RemoteTable, Scan, Surveyed, Wrapper,
+    Capture, CaptureSpec, Chunks, Probe, RemoteColumn, RemoteIds, RemoteTable, Scan, Surveyed, Visibility, Wrapper,
 };
 use sightline_connectors::failure::SCHEMA_CHANGED;
 use sightline_connectors::network::tls::{SSLMODE, SSLROOTCERT};
@@ -152,6 +152,16 @@ impl Wrapper for Postgres {
         table: &RemoteTable,
     ) -> Result<Chunks> {
         capture::copy_table(context, server, spec, table).await
+    }
+
+    async fn snapshot_table(
+        &self,
+        context: &Context,
+        server: &Options,
+        spec: &CaptureSpec,
+        table: &RemoteTable,
+    ) -> Result<(Chunks, Visibility)> {
+        capture::snapshot_table(context, server, spec, table).await
     }
 
     async fn remove_capture(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<()> {

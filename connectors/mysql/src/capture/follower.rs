@@ -117,6 +117,8 @@ struct Transaction {
     is_two_phase: bool,
     /// Whether it has logged a write as a statement.
     has_statements: bool,
+    /// Whether it has caused an [`Event::Begin`].
+    is_announced: bool,
     xa_id: String,
     /// The numbers of the followed tables that it has announced, by the log's id.
     mapped: HashMap<u64, (usize, Vec<Format>)>,
@@ -238,6 +240,22 @@ impl Follower {
         for number in std::mem::take(&mut self.transaction.changed) {
             self.refuse_change(number, change);
         }
+    }
+
+    /// Prepares for the events of a change of a table's rows. Returns whether the table is still followed.
+    fn begin_change(&mut self, number: usize) -> Result<bool> {
+        self.transaction.changed.insert(number);
+        if !self.tables[&number].known.key.is_empty() {
+            return Ok(true);
+        }
+        if self.position.overlap_end.is_some() {
+            self.refuse_change(number, "it has no key, and was written just as the first copy began");
+            return Ok(false);
+        }
+        if !std::mem::replace(&mut self.transaction.is_announced, true) {
+            self.events.push(Event::Begin { transaction: self.reached.to_number()? });
+        }
+        Ok(true)
     }
 
     fn list_followed(&self) -> impl Iterator<Item = (usize, &Captured)> {

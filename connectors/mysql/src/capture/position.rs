@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use sightline_connectors::database::Event;
-use sightline_connectors::failure::POSITION_LOST;
+use sightline_connectors::failure::{POSITION_LOST, report_bad_response};
 use sightline_types::error::{Error, Result};
 
 use super::gtid::{GtidPosition, GtidSet};
@@ -18,6 +18,13 @@ impl Point {
     pub(super) fn has_reached(&self, other: &Point) -> bool {
         // The number in a file's name gets a seventh digit after 999999.
         (self.file.len(), &self.file, self.offset) >= (other.file.len(), &other.file, other.offset)
+    }
+
+    /// Returns a number that grows with the log.
+    pub(super) fn to_number(&self) -> Result<u64> {
+        let file = self.file.rsplit('.').next().and_then(|suffix| suffix.parse::<u32>().ok());
+        let file = file.ok_or_else(|| report_bad_response("a file of the binary log has no number"))?;
+        Ok((u64::from(file) << 32) | u64::from(self.offset))
     }
 }
 

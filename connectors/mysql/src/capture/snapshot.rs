@@ -1,4 +1,4 @@
-//! Reads tables in step with the log, without a lock that a writer would wait for.
+//! Reads tables in step with the log. No writer waits for that, except briefly in [`start_locked`].
 //!
 //! A transaction is in the log before InnoDB shows it: for a moment in a group commit, and with semi-synchronous
 //! replication until a replica answers. So a copy notes the end of the log, waits until all before it is visible, and
@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use sightline_connectors::database::{Chunks, Event, RemoteName, RemoteTable};
+use sightline_connectors::database::{Chunks, Event, RemoteName, RemoteTable, Visibility};
 use sightline_connectors::failure::report_bad_response;
 use sightline_types::error::{Error, Result, SqlState};
 use tokio::time::{Instant, sleep};
@@ -21,6 +21,9 @@ use crate::select::{quote_table, quote_text, write_select};
 /// Well above the 10 seconds after which semi-synchronous replication gives up by default.
 const COMMIT_WAIT_MAX: Duration = Duration::from_secs(60);
 const COMMIT_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// How often a snapshot is taken in the hope that nothing is logged meanwhile.
+const QUIET_ATTEMPTS: usize = 20;
+const START_SNAPSHOT: &str = "START TRANSACTION WITH CONSISTENT SNAPSHOT";
 
 /// Returns the current file and offset, and the lists of `binlog_do_db` and `binlog_ignore_db`.
 async fn read_log_status(connection: &mut Connection) -> Result<[String; 4]> {
@@ -76,7 +79,7 @@ pub(super) async fn wait_for_commits(connection: &mut Connection, settings: &Set
     }
 }
 
-/// Only MariaDB reports it.
+/// Only MariaDB reports it. In a transaction with a consistent snapshot, it is that snapshot's.
 async fn read_visible_end(connection: &mut Connection) -> Result<Point> {
     let status = connection.query_rows::<2>("SHOW STATUS LIKE 'binlog_snapshot_%'").await?;
     let find = |suffix: &str| status.iter().find(|[name, _]| name.ends_with(suffix)).map_or("", |[_, value]| value);
@@ -136,6 +139,50 @@ pub(crate) async fn copy_table(mut connection: Connection, table: &RemoteTable) 
     let settings = Settings::read(&mut connection).await?;
     wait_for_commits(&mut connection, &settings).await?;
     connection.query("START TRANSACTION").await?;
+    read_table(connection, table).await
+}
+
+pub(crate) async fn snapshot_table(mut connection: Connection, table: &RemoteTable) -> Result<(Chunks, Visibility)> {
+    let (start, end) = start_narrow_snapshot(&mut connection, &table.name).await?;
+    let (start, end) = (start.to_number()?, end.to_number()?);
+    let has_seen = move |change: u64| (change <= start || change > end).then_some(change <= start);
+    Ok((read_table(connection, table).await?, Box::new(has_seen)))
+}
+
+/// Starts a transaction, and returns two points between which its snapshot of a table lies. They are the same if that is possible.
+async fn start_narrow_snapshot(connection: &mut Connection, table: &RemoteName) -> Result<(Point, Point)> {
+    let settings = Settings::read(connection).await?;
+    let mut points = start_snapshot(connection, &settings, &[]).await?;
+    if settings.is_mariadb() {
+        return read_visible_end(connection).await.map(|point| (point.clone(), point));
+    }
+    for _ in 1..QUIET_ATTEMPTS {
+        if points.0 == points.1 {
+            return Ok(points);
+        }
+        points = start_snapshot(connection, &settings, &[]).await?;
+    }
+    Ok(start_locked(connection, table).await?.map_or(points, |point| (point.clone(), point)))
+}
+
+/// Takes a new snapshot while a second session keeps the table's writers out. Does nothing if the user may not, or after a second's wait.
+async fn start_locked(connection: &mut Connection, table: &RemoteName) -> Result<Option<Point>> {
+    let (context, server) = (connection.context.clone(), connection.server.clone());
+    let mut locker = Connection::open(&context, &server).await?;
+    locker.query("SET lock_wait_timeout = 1").await?;
+    if let Err(error) = locker.query(&format!("LOCK TABLES {} READ", quote_table(table))).await {
+        let is_refused = [SqlState::INSUFFICIENT_PRIVILEGE, SqlState::LOCK_NOT_AVAILABLE].contains(&error.code());
+        return if is_refused { Ok(None) } else { Err(error) };
+    }
+    connection.query(START_SNAPSHOT).await?;
+    let point = read_log_end(connection).await?;
+    // Its success shows that the lock has held until now.
+    locker.query("UNLOCK TABLES").await?;
+    Ok(Some(point))
+}
+
+/// Reads it in the connection's transaction.
+async fn read_table(mut connection: Connection, table: &RemoteTable) -> Result<Chunks> {
     let check = async {
         hold_definition(&mut connection, &table.name).await?;
         check_description(table, &read_capturable(&mut connection, &table.name).await?)
@@ -151,7 +198,7 @@ pub(super) async fn start_snapshot(
     tables: &[RemoteTable],
 ) -> Result<(Point, Point)> {
     let start = wait_for_commits(connection, settings).await?;
-    connection.query("START TRANSACTION WITH CONSISTENT SNAPSHOT").await?;
+    connection.query(START_SNAPSHOT).await?;
     for table in tables {
         hold_definition(connection, &table.name).await?;
     }

@@ -35,6 +35,9 @@ pub(super) fn check_key(table: &RemoteTable, actual: &[usize]) -> Result<()> {
 
 /// As [`check_key`] for the catalog, which may have dropped or renamed columns that the stream still has.
 pub(super) fn check_published_key(table: &Followed, published: &Published) -> Result<()> {
+    if published.has_hidden_key {
+        return Err(report_schema_change(&table.known.name, KEY_CHANGED));
+    }
     let find_known = |at: &usize| {
         let by_number = table.numbers.iter().position(|number| *number == published.numbers[*at]);
         by_number.or_else(|| table.known.columns.iter().position(|c| c.name == published.table.columns[*at].name))

@@ -31,9 +31,9 @@ use sightline_types::error::{Error, Result, SqlState};
 use tokio::time::Instant;
 
 use self::baseline::Baseline;
-pub(crate) use self::copy::copy_table;
+pub(crate) use self::copy::{copy_table, snapshot_table};
 use self::inspection::Suspicion;
-use self::pgoutput::{Record, Relation};
+use self::pgoutput::{Change, Record, Relation};
 use self::publication::{Published, is_same_table};
 pub(crate) use self::publication::{list_published, survey_published};
 use self::relations::Followed;
@@ -78,6 +78,8 @@ pub(crate) struct SlotCapture {
     /// The position of the last keepalive between transactions.
     idle_position: Lsn,
     is_in_transaction: bool,
+    /// The xid of the transaction, until an [`Event::Begin`] has told it.
+    xid: Option<u32>,
     next_idle_commit: Instant,
     next_inspection: Instant,
     events: Vec<Event>,
@@ -195,6 +197,7 @@ impl SlotCapture {
             position,
             idle_position: position,
             is_in_transaction: false,
+            xid: None,
             next_idle_commit: Instant::now(),
             next_inspection: Instant::now(),
             events: Vec::new(),
@@ -308,7 +311,7 @@ impl SlotCapture {
 
     async fn apply_record(&mut self, record: Record<'_>) -> Result<()> {
         match record {
-            Record::Begin => self.is_in_transaction = true,
+            Record::Begin { xid } => (self.is_in_transaction, self.xid) = (true, Some(xid)),
             Record::Commit { end, time } => {
                 self.is_in_transaction = false;
                 self.stream.log_end = self.stream.log_end.max(end);
@@ -320,19 +323,40 @@ impl SlotCapture {
             }
             Record::Change(change) => {
                 if let Some(at) = self.bind_relation(change.relation).await? {
-                    self.events.push(change.into_event(self.tables[at].number, &self.tables[at].known)?);
+                    self.push_change(at, change)?;
                 }
             }
             Record::Truncate(relations) => {
                 for oid in relations {
                     self.edit_baseline().mark_truncated(oid);
-                    let at = self.bind_relation(oid).await?;
-                    self.events.extend(at.map(|at| Event::Truncate { table: self.tables[at].number }));
+                    if let Some(at) = self.bind_relation(oid).await? {
+                        self.announce_transaction(at);
+                        self.events.push(Event::Truncate { table: self.tables[at].number });
+                    }
                 }
             }
             Record::Ignored => {}
         }
         Ok(())
+    }
+
+    fn push_change(&mut self, at: usize, change: Change<'_>) -> Result<()> {
+        self.announce_transaction(at);
+        let Followed { number, oid, known, .. } = &self.tables[at];
+        if !known.key.is_empty() {
+            self.events.push(change.into_event(*number, known)?);
+        } else if change.has_whole_rows() {
+            self.events.extend(change.into_keyless_events(*number, known)?);
+        } else {
+            let (oid, error) = (*oid, report_schema_change(&known.name, "has no key, and a change lacks the old row"));
+            self.detach_table(oid, error.hint("Set REPLICA IDENTITY FULL on the table and its partitions."), false);
+        }
+        Ok(())
+    }
+
+    fn announce_transaction(&mut self, at: usize) {
+        let xid = self.xid.take_if(|_| self.tables[at].known.key.is_empty());
+        self.events.extend(xid.map(|xid| Event::Begin { transaction: xid.into() }));
     }
 }
 

@@ -12,7 +12,9 @@ use crate::types::RemoteType;
 pub(super) const EPOCH_MICROS: i64 = 946_684_800_000_000;
 
 pub(super) enum Record<'a> {
-    Begin,
+    Begin {
+        xid: u32,
+    },
     Commit {
         end: Lsn,
         time: i64,
@@ -51,7 +53,10 @@ enum Value<'a> {
 pub(super) fn decode_record(bytes: &[u8]) -> Result<Record<'_>> {
     let mut fields = Fields(bytes);
     Ok(match fields.read_u8()? {
-        b'B' => Record::Begin,
+        b'B' => {
+            let (_end, _time) = (fields.read_u64()?, fields.read_u64()?);
+            Record::Begin { xid: fields.read_u32()? }
+        }
         b'C' => {
             let (_flags, _start, end) = (fields.read_u8()?, fields.read_u64()?, Lsn(fields.read_u64()?));
             Record::Commit { end, time: i64::from_be_bytes(fields.read_array()?).saturating_add(EPOCH_MICROS) }
@@ -115,6 +120,30 @@ fn decode_tuple<'a>(fields: &mut Fields<'a>) -> Result<Vec<Value<'a>>> {
 impl Change<'_> {
     /// `table` is the position of `layout` among the receiver's tables.
     pub(super) fn into_event(mut self, table: usize, layout: &RemoteTable) -> Result<Event> {
+        self.complete_new_row(layout)?;
+        Ok(self.convert(table, &layout.key).unwrap_or_else(|error| Event::Reject { table, raw: self.format(), error }))
+    }
+
+    /// Whether it has all that a table without a key needs.
+    pub(super) fn has_whole_rows(&self) -> bool {
+        let is_whole = |row: &Option<Vec<Value<'_>>>| row.as_ref().is_some_and(|row| !row.contains(&Value::Unchanged));
+        is_whole(if self.is_insert { &self.new } else { &self.old })
+    }
+
+    /// As [`into_event`](Self::into_event) for a table without a key. The receiver cannot have an old row that cannot be decoded.
+    pub(super) fn into_keyless_events(mut self, table: usize, layout: &RemoteTable) -> Result<Vec<Event>> {
+        self.complete_new_row(layout)?;
+        let convert = |row: &Vec<Value<'_>>| row.iter().map(|value| value.convert()).collect::<Result<Vec<_>>>();
+        let old = self.old.as_ref().and_then(|old| convert(old).ok());
+        let reject = match self.new.as_ref().map(convert) {
+            Some(Ok(row)) => return Ok(vec![Event::Upsert { table, old_key: old, row }]),
+            Some(Err(error)) => Some(Event::Reject { table, raw: self.format(), error }),
+            None => None,
+        };
+        Ok(old.map(|key| Event::Delete { table, key }).into_iter().chain(reject).collect())
+    }
+
+    fn complete_new_row(&mut self, layout: &RemoteTable) -> Result<()> {
         if self.old.iter().chain(&self.new).any(|values| values.len() != layout.columns.len()) {
             return Err(report_bad_response("a change has the wrong number of columns"));
         }
@@ -126,7 +155,7 @@ impl Change<'_> {
                 }
             }
         }
-        Ok(self.convert(table, &layout.key).unwrap_or_else(|error| Event::Reject { table, raw: self.format(), error }))
+        Ok(())
     }
 
     fn convert(&self, table: usize, key: &[usize]) -> Result<Event> {

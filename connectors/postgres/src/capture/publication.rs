@@ -19,6 +19,8 @@ pub(crate) struct Published {
     pub(super) is_partitioned: bool,
     /// A condition in SQL.
     pub(super) row_filter: Option<String>,
+    /// Whether it is described without a key, although changes identify rows by one: that of a partition, or one that is not published.
+    pub(super) has_hidden_key: bool,
 }
 
 /// What one publication says about a table.
@@ -64,7 +66,26 @@ pub(crate) async fn list_published(connection: &mut Connection, spec: &CaptureSp
         let entries = entries.get(&table.oid).map(Vec::as_slice).unwrap_or_default();
         apply_entries(table, entries)
     };
-    tables.into_iter().map(publish).collect()
+    let mut published = tables.into_iter().map(publish).collect::<Result<Vec<_>>>()?;
+    find_partition_keys(connection, &mut published).await?;
+    Ok(published)
+}
+
+/// A partition's own replica identity decides what the log has of its old rows.
+async fn find_partition_keys(connection: &mut Connection, published: &mut [Published]) -> Result<()> {
+    let mut roots =
+        Vec::from_iter(published.iter_mut().filter(|root| root.is_partitioned && root.table.key.is_empty()));
+    if roots.is_empty() {
+        return Ok(());
+    }
+    let sql = "SELECT DISTINCT pg_partition_ancestors(c.oid)::oid FROM pg_class c JOIN pg_index i ON i.indrelid = c.oid
+               WHERE c.relispartition AND c.relkind = 'r' AND i.indimmediate
+               AND (c.relreplident = 'i' AND i.indisreplident OR c.relreplident = 'd' AND i.indisprimary)";
+    for row in connection.query(sql).await? {
+        let oid: u32 = row.parse(0)?;
+        roots.iter_mut().filter(|root| root.oid == oid).for_each(|root| root.has_hidden_key = true);
+    }
+    Ok(())
 }
 
 async fn load_entries(connection: &mut Connection, names: &str) -> Result<HashMap<u32, Vec<Entry>>> {
@@ -111,7 +132,8 @@ fn apply_entries(mut table: Table, entries: &[Entry]) -> Result<Published> {
     let filters = entries.iter().map(|entry| entry.row_filter.as_ref().map(|filter| format!("({filter})")));
     let row_filter = filters.collect::<Option<Vec<_>>>().map(|filters| filters.join(" OR "));
     let numbers = table.attributes.iter().map(|attribute| attribute.number).collect();
-    Ok(Published { table: described, oid: table.oid, numbers, is_partitioned: table.is_partitioned, row_filter })
+    let (oid, is_partitioned) = (table.oid, table.is_partitioned);
+    Ok(Published { table: described, oid, numbers, is_partitioned, row_filter, has_hidden_key: !has_whole_key })
 }
 
 pub(super) fn is_same_table(left: &RemoteName, right: &RemoteName) -> bool {
@@ -136,14 +158,24 @@ pub(crate) async fn survey_published(connection: &mut Connection, spec: &Capture
         quote_array(&spec.publications)
     );
     let archives = connection.query(&sql).await?;
-    let describe = |Published { table, oid, numbers, is_partitioned, row_filter: _ }| {
+    let describe = |Published { table, oid, numbers, is_partitioned, row_filter: _, has_hidden_key }| {
         let name = (table.name.schema.as_deref(), Some(table.name.name.as_str()));
         let omits_removals = archives.iter().any(|row| (row.get(0), row.get(1)) == name);
         Surveyed {
             ids: RemoteIds { table: Some(oid), columns: numbers },
             keeps_removed_rows: omits_removals || is_partitioned && spec.keeps_removed_partitions,
-            ..Surveyed::from(table)
+            name: table.name.clone(),
+            table: if has_hidden_key { Err(refuse_hidden_key(&table.name)) } else { Ok(table) },
         }
     };
     Ok(published.into_iter().map(describe).collect())
+}
+
+fn refuse_hidden_key(table: &RemoteName) -> Error {
+    let name = format!("{}.{}", get_schema(table), table.name);
+    let message = format!("remote table \"{name}\" has a key that is not published, or that only its partitions have");
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).hint(
+        "Publish all columns of the key, set REPLICA IDENTITY FULL on the partitions, \
+         or add the table to the option exclude.",
+    )
 }

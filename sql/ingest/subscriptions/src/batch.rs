@@ -7,7 +7,7 @@ use arrow::datatypes::{Int64Type, Schema, SchemaRef};
 use futures::TryStreamExt;
 use sightline_connectors::chunk::{Chunk, ChunkBuilder};
 use sightline_connectors::database::Cell;
-use sightline_connectors::failure::is_row_error;
+use sightline_connectors::failure::{SCHEMA_CHANGED, is_row_error};
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
@@ -16,17 +16,19 @@ use sightline_lifecycle::erasure::links;
 use sightline_lifecycle::erasure::loads::{ErasedRows, LoadedColumn, hide_error, mark_erased_letters};
 use sightline_lifecycle::runner::{Progress, Task};
 use sightline_session::dead_letters::{self, DeadLetter, Sender};
-use sightline_session::exec::write::{OrphanPartsGuard, TableWriter, Written};
+use sightline_session::exec::write::{OrphanPartsGuard, TableWriter};
 use sightline_session::session::{PendingWrite, Session};
-use sightline_storage::catalog::TableDef;
+use sightline_storage::catalog::{TableDef, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_types::codec::{Cells, Style};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
+use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType;
 
 use crate::changes::{Changes, Row};
 use crate::lookup::{Lookup, read_text};
+use crate::multiset::{self, Counts};
 use crate::options::Options;
 use crate::subscription::{authorize_server, show_remote_name};
 use crate::tables::Subscribed;
@@ -164,11 +166,10 @@ impl Batch {
 
     pub(crate) async fn close_loader(&mut self, loader: Loader) -> Result<()> {
         let written = loader.writer.finish().await?;
-        self.take(written)
+        self.take(written.arrived)
     }
 
-    fn take(&mut self, written: Written) -> Result<()> {
-        let PendingWrite { ops, bytes, reservation } = written.arrived;
+    fn take(&mut self, PendingWrite { ops, bytes, reservation }: PendingWrite) -> Result<()> {
         let unclaimed = OrphanPartsGuard::new(&self.session.database.engine, &ops);
         self.session.transaction().push(ops, bytes, reservation)?;
         unclaimed.claim();
@@ -224,11 +225,14 @@ impl Batch {
         if changes.is_truncated {
             self.truncate(subscribed)?;
         }
+        if subscribed.remote.key.is_empty() {
+            return Box::pin(self.apply_counts(subscribed, &changes.counts)).await;
+        }
         let before = self.authorize_table(subscribed)?;
         if !changes.keys.is_empty() && has_rows(&before, subscribed) {
             let lookup = Lookup::new(&before, subscribed, &changes.keys.keys().collect::<Vec<_>>())?;
             let deleted = lookup.delete_rows().await?;
-            self.take(deleted)?;
+            self.take(deleted.arrived)?;
         }
         let (mut loader, mut partial) = (self.open_loader(subscribed)?, Vec::new());
         let mut builder = ChunkBuilder::new(loader.types.len());
@@ -243,6 +247,55 @@ impl Batch {
         }
         self.load_chunk(&mut loader, builder.finish()).await?;
         self.close_loader(loader).await
+    }
+
+    async fn apply_counts(&mut self, subscribed: &Subscribed, counts: &Counts) -> Result<()> {
+        let mut builder = ChunkBuilder::new(subscribed.remote.columns.len());
+        for cells in counts.list_removed() {
+            cells.iter().for_each(|cell| builder.push_value(read_text(cell)));
+            builder.end_row();
+        }
+        if !builder.is_empty() {
+            Box::pin(self.remove_rows(subscribed, builder.finish())).await?;
+        }
+        let mut loader = self.open_loader(subscribed)?;
+        for cells in counts.list_added() {
+            self.load_row(&mut loader, &mut builder, cells).await?;
+        }
+        self.load_chunk(&mut loader, builder.finish()).await?;
+        self.close_loader(loader).await
+    }
+
+    /// Deletes rows of a table without a key. They are looked for as a load would have stored them, if at all.
+    ///
+    /// # Errors
+    /// HV021 if one is missing, and neither a dead letter nor an expectation can have taken it.
+    async fn remove_rows(&mut self, subscribed: &Subscribed, mut chunk: Chunk) -> Result<()> {
+        let loader = self.open_loader(subscribed)?;
+        if let Some(erased) = self.find_erased(&loader, &chunk.columns).await? {
+            chunk = remove_erased(chunk, &erased)?;
+        }
+        let Converted { batch, rows, .. } = loader.convert_chunk(&mut chunk)?;
+        if batch.num_rows() == 0 {
+            return Ok(());
+        }
+        let ctx = self.authorize_table(subscribed)?;
+        let (deleted, missing) = multiset::delete_rows(&ctx, subscribed, &batch).await?;
+        self.take(deleted)?;
+        if missing.is_empty() || diverts_rows(&ctx.snapshot.catalog, subscribed.id) {
+            return Ok(());
+        }
+        let message = format!("the copy of remote table \"{}\" lacks a row that was changed", loader.remote_name);
+        if self.object.clauses.data.find_dead_letter_table().is_none() {
+            return Err(Error::new(SCHEMA_CHANGED, message));
+        }
+        let describe = |at: usize| {
+            let row = rows.as_ref().map_or(at, |rows| rows[at] as usize);
+            let values = chunk.columns.iter().map(|texts| texts.is_valid(row).then(|| texts.value(row)));
+            (write_json(&loader.schema, values), Error::new(SqlState::new("22000"), message.clone()))
+        };
+        let rejects = Vec::from_iter(missing.into_iter().map(describe));
+        self.reject(&loader.remote_name, rejects).await
     }
 
     async fn load_row(&mut self, loader: &mut Loader, builder: &mut ChunkBuilder, cells: &[Cell]) -> Result<()> {
@@ -318,6 +371,13 @@ fn remove_erased(chunk: Chunk, erased: &ErasedRows) -> Result<Chunk> {
 
 fn has_rows(ctx: &QueryContext, subscribed: &Subscribed) -> bool {
     ctx.snapshot.tables.get(&subscribed.id).is_some_and(|stored| stored.rows() > 0)
+}
+
+/// Whether an expectation of the table has dead letters. It names its own table first.
+fn diverts_rows(catalog: &TenantCatalog, table: TableId) -> bool {
+    let mut expectations = catalog.objects.values().filter(|def| def.kind == ObjectKind::Expectation);
+    let is_table = |oid: &u32| catalog.table(TableId(*oid)).is_some();
+    expectations.any(|def| def.named.first() == Some(&table.0) && def.named[1..].iter().any(is_table))
 }
 
 fn read_cell(values: &Cells, row: usize, style: &Style) -> Cell {

@@ -2,7 +2,11 @@
 
 use std::collections::HashMap;
 
-use sightline_connectors::database::Cell;
+use sightline_connectors::database::{Cell, Event, RemoteTable};
+use sightline_connectors::failure::report_bad_response;
+use sightline_types::error::{Error, Result};
+
+use crate::multiset::Counts;
 
 pub(crate) type Key = Vec<Cell>;
 
@@ -21,24 +25,51 @@ pub(crate) struct Changes {
     pub(crate) keys: HashMap<Key, Option<usize>>,
     /// In the order of their last change. None if it was changed again.
     pub(crate) rows: Vec<Option<Row>>,
+    /// Takes the place of both in a table without a key.
+    pub(crate) counts: Counts,
 }
 
 impl Changes {
     pub(crate) fn is_empty(&self) -> bool {
-        !self.is_truncated && self.keys.is_empty()
+        !self.is_truncated && self.keys.is_empty() && self.counts.is_empty()
     }
 
-    pub(crate) fn truncate(&mut self) {
+    /// Adds a change of rows.
+    pub(crate) fn merge(&mut self, table: &RemoteTable, event: Event) -> Result<()> {
+        let (old, new) = match event {
+            Event::Upsert { old_key, row, .. } => (old_key, Some(row)),
+            Event::Delete { key, .. } => (Some(key), None),
+            Event::Truncate { .. } => {
+                self.truncate();
+                return Ok(());
+            }
+            _ => return Err(Error::internal("an event is no change of rows")),
+        };
+        let (width, has_key) = (table.columns.len(), !table.key.is_empty());
+        old.iter().try_for_each(|old| check_width(old, if has_key { table.key.len() } else { width }))?;
+        new.iter().try_for_each(|new| check_width(new, width))?;
+        match (old, new) {
+            (old, Some(new)) if has_key => self.upsert(&table.key, old, new),
+            (Some(old), None) if has_key => drop(self.delete(old)),
+            (old, new) => {
+                old.into_iter().for_each(|row| self.counts.add(row, -1));
+                new.into_iter().for_each(|row| self.counts.add(row, 1));
+            }
+        }
+        Ok(())
+    }
+
+    fn truncate(&mut self) {
         *self = Changes { is_truncated: true, ..Changes::default() };
     }
 
     /// Returns the row that an earlier change gave the key.
-    pub(crate) fn delete(&mut self, key: Key) -> Option<Row> {
+    fn delete(&mut self, key: Key) -> Option<Row> {
         let position = self.keys.insert(key, None).flatten()?;
         self.rows[position].take()
     }
 
-    pub(crate) fn upsert(&mut self, key_positions: &[usize], old_key: Option<Key>, mut cells: Vec<Cell>) {
+    fn upsert(&mut self, key_positions: &[usize], old_key: Option<Key>, mut cells: Vec<Cell>) {
         for (position, old) in key_positions.iter().zip(old_key.iter().flatten()) {
             if cells[*position] == Cell::Unchanged {
                 cells[*position] = old.clone();
@@ -57,6 +88,13 @@ impl Changes {
             self.rows[replaced] = None;
         }
         self.rows.push(Some(Row { cells, stored_key }));
+    }
+}
+
+fn check_width(cells: &[Cell], width: usize) -> Result<()> {
+    match cells.len() {
+        actual if actual == width => Ok(()),
+        actual => Err(report_bad_response(format!("a change has {actual} values instead of {width}"))),
     }
 }
 

@@ -128,7 +128,7 @@ impl Subscribed {
         for name in Vec::from_iter(known.filter(|name| !has_column(name))) {
             self.give_up_column(session, object, &name).await?;
         }
-        if needs_key {
+        if needs_key && !self.remote.key.is_empty() {
             self.alter(session, &format!("ADD PRIMARY KEY ({})", write_key(&self.remote))).await?;
         }
         self.check_table(self.find_table(&session.context()?.snapshot.catalog)?)?;

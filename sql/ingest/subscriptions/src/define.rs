@@ -86,7 +86,8 @@ pub(crate) async fn finish_definition(
     }
     let server = authorize_server(&ctx, object)?;
     let (remote, spec) = (Remote::open(&ctx, &server)?, build_spec(&ctx.snapshot, object)?);
-    let remote_tables = ctx.limits.race(Box::pin(list_remote_tables(&remote, object, &spec, true))).await??;
+    let remote_tables =
+        ctx.limits.race(Box::pin(list_remote_tables(&remote, &ctx.meta, object, &spec, true))).await??;
     Box::pin(tables::adapt_tables(session, object, &remote_tables, &mut Extra::default(), &mut None)).await?;
     let def = tables::note_dependencies(&session.context()?.snapshot.catalog, object, &server)?;
     session.apply(allowed, vec![Op::PutObject(def)])

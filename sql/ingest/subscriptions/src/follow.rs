@@ -60,6 +60,7 @@ pub(crate) async fn run(task: &mut Task) -> Result<()> {
         recopy: None,
         open: Vec::new(),
         open_bytes: 0,
+        transaction: 0,
         changes: Vec::new(),
         merged_bytes: 0,
         merged_count: 0,
@@ -108,6 +109,8 @@ struct Follower<'a> {
     /// The events of the transaction that is arriving.
     open: Vec<Event>,
     open_bytes: usize,
+    /// The number of the last [`Event::Begin`] that was merged.
+    transaction: u64,
     /// By table, what is not written to the batch yet.
     changes: Vec<Changes>,
     merged_bytes: usize,
@@ -241,6 +244,10 @@ impl Follower<'_> {
     async fn merge_open(&mut self) -> Result<()> {
         self.open_bytes = 0;
         for event in std::mem::take(&mut self.open) {
+            if let Event::Begin { transaction } = event {
+                self.transaction = transaction;
+                continue;
+            }
             let number = find_table(&event).filter(|number| *number < self.tables.len());
             let number = number.ok_or_else(|| report_bad_response("an event is out of place among the changes"))?;
             if self.is_followed[number] {
@@ -259,29 +266,26 @@ impl Follower<'_> {
             let error = Error::new(SCHEMA_CHANGED, format!("remote table \"{name}\" has changed during its copy"));
             return Box::pin(self.fail_copy(number, error)).await;
         }
-        let remote = &self.tables[number].remote;
-        let (changes, bytes) = match self.recopy.as_mut().filter(|recopy| recopy.number == number) {
-            Some(recopy) => (&mut recopy.changes, &mut recopy.held_bytes),
-            None => (&mut self.changes[number], &mut self.merged_bytes),
-        };
-        *bytes += measure_event(&event);
-        match event {
-            Event::Upsert { old_key, row, .. } => {
-                check_width(&row, remote.columns.len())?;
-                old_key.iter().try_for_each(|key| check_width(key, remote.key.len()))?;
-                changes.upsert(&remote.key, old_key, row);
-                self.merged_count += 1;
+        let (remote, bytes) = (&self.tables[number].remote, measure_event(&event));
+        let recopy = self.recopy.as_mut().filter(|recopy| recopy.number == number);
+        self.merged_count += u64::from(matches!(event, Event::Upsert { .. } | Event::Delete { .. }));
+        match (event, recopy) {
+            (Event::Reject { raw, error, .. }, _) => {
+                self.merged_bytes += bytes;
+                Box::pin(self.reject_change(number, raw, error)).await
             }
-            Event::Delete { key, .. } => {
-                check_width(&key, remote.key.len())?;
-                changes.delete(key);
-                self.merged_count += 1;
+            (event @ (Event::AddColumns { .. } | Event::AlterColumns { .. }), _) => {
+                Box::pin(self.change_columns(number, event)).await
             }
-            Event::Truncate { .. } => changes.truncate(),
-            Event::Reject { raw, error, .. } => Box::pin(self.reject_change(number, raw, error)).await?,
-            other => Box::pin(self.change_columns(number, other)).await?,
+            (event, Some(recopy)) => {
+                recopy.held_bytes += bytes;
+                recopy.hold_change(remote, self.transaction, event)
+            }
+            (event, None) => {
+                self.merged_bytes += bytes;
+                self.changes[number].merge(remote, event)
+            }
         }
-        Ok(())
     }
 
     async fn reject_change(&mut self, number: usize, raw: Vec<u8>, error: Error) -> Result<()> {
@@ -366,7 +370,12 @@ fn find_table(event: &Event) -> Option<usize> {
         | Event::Reject { table, .. }
         | Event::AddColumns { table, .. }
         | Event::AlterColumns { table, .. } => Some(*table),
-        Event::Copy { .. } | Event::Commit { .. } | Event::Detach { .. } | Event::TablesChanged | Event::Fence => None,
+        Event::Copy { .. }
+        | Event::Begin { .. }
+        | Event::Commit { .. }
+        | Event::Detach { .. }
+        | Event::TablesChanged
+        | Event::Fence => None,
     }
 }
 
@@ -391,13 +400,6 @@ async fn keep_alive<T>(
             // A broken connection shows at the next read. Until then the work may still commit.
             Err(_) => drop(capture.acknowledge(position).await),
         }
-    }
-}
-
-fn check_width(cells: &[Cell], width: usize) -> Result<()> {
-    match cells.len() {
-        actual if actual == width => Ok(()),
-        actual => Err(report_bad_response(format!("a change has {actual} values instead of {width}"))),
     }
 }
 

@@ -2,7 +2,8 @@
 //!
 //! A subscription creates a table for each remote one (`tables`), and copies the rows in one snapshot. It then merges whole remote
 //! transactions by key (`changes`) and applies them (`batch`). The position commits with the rows, and the source learns of it
-//! only afterwards (`follow`), so each change is applied exactly once.
+//! only afterwards (`follow`), so each change is applied exactly once. The copy of a table without a key is a multiset, whose rows
+//! are found by all their values (`multiset`).
 //!
 //! The source's tables change too. New, dropped, renamed and wider columns are followed in place (`columns`), and a periodic survey
 //! finds tables that come and go (`survey`). A table that cannot be followed stops alone (`stopped`), and is copied again beside its
@@ -15,6 +16,7 @@ mod define;
 mod follow;
 mod kind;
 mod lookup;
+mod multiset;
 mod options;
 mod protection;
 mod readers;

@@ -29,7 +29,7 @@ use crate::changes::Key;
 use crate::tables::Subscribed;
 
 /// Up to this many keys are also listed in the query, so that its scan can skip parts.
-const LISTED_KEYS_MAX: usize = 1000;
+pub(crate) const LISTED_KEYS_MAX: usize = 1000;
 
 /// A join of a table, called `stored`, with keys, called `wanted`.
 pub(crate) struct Lookup {
@@ -61,12 +61,7 @@ impl Lookup {
         {
             conditions.push(format!("stored.{name} IN ({list})"));
         }
-        // No expression in these statements is a user's.
-        let identity = Identity { superuser: true, ..ctx.identity.clone() };
-        let mut settings = Settings::clone(&ctx.settings);
-        settings.set("row_security", Some(&["off".to_string()]))?;
-        let ctx =
-            QueryContext { identity, settings: Arc::new(settings), ..ctx.with_snapshot(ctx.snapshot.clone(), None) };
+        let ctx = lift_restrictions(ctx)?;
         let (ctx, name) = ctx.with_given(hold_keys(&ctx, converted.batch)?);
         Ok(Lookup {
             ctx,
@@ -94,6 +89,14 @@ impl Lookup {
         let planned = plan_query(&self.ctx, &parser::query(&text)?, &[])?;
         run(&self.ctx, planned, Vec::new()).await
     }
+}
+
+/// Returns a context that sees all rows and values, for statements in which no expression is a user's.
+pub(crate) fn lift_restrictions(ctx: &QueryContext) -> Result<QueryContext> {
+    let identity = Identity { superuser: true, ..ctx.identity.clone() };
+    let mut settings = Settings::clone(&ctx.settings);
+    settings.set("row_security", Some(&["off".to_string()]))?;
+    Ok(QueryContext { identity, settings: Arc::new(settings), ..ctx.with_snapshot(ctx.snapshot.clone(), None) })
 }
 
 pub(crate) fn read_text(cell: &Cell) -> Option<&str> {

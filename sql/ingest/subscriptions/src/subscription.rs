@@ -8,7 +8,8 @@ use sightline_context::stored::decode_value;
 use sightline_foreign::server::{Remote, Server, check_usage};
 use sightline_lifecycle::kind::require_clause;
 use sightline_lifecycle::runner::Progress;
-use sightline_storage::catalog::{ObjectDef, TenantCatalog};
+use sightline_storage::catalog::{MetaCatalog, ObjectDef, TenantCatalog};
+use sightline_storage::cluster::OUTPUTS_LEVEL;
 use sightline_storage::records::RecordKey;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_syntax::parser::object::Name;
@@ -135,12 +136,12 @@ pub(crate) fn build_spec(snapshot: &TenantSnapshot, object: &Object) -> Result<C
     })
 }
 
-/// Asks the source for its tables. One without a key has an error.
-pub(crate) async fn survey_tables(remote: &Remote, spec: &CaptureSpec) -> Result<Vec<Surveyed>> {
+/// Asks the source for its tables. One without a key has an error while some node would merge all its rows into one.
+pub(crate) async fn survey_tables(remote: &Remote, meta: &MetaCatalog, spec: &CaptureSpec) -> Result<Vec<Surveyed>> {
     let survey = remote.wrapper.survey_captured(&remote.context, &remote.options, spec);
-    let check_key = |table: RemoteTable| match table.key.is_empty() {
+    let check_key = |table: RemoteTable| match table.key.is_empty() && !meta.supports(OUTPUTS_LEVEL) {
         true => Err(refuse_tables(format!("remote table \"{}\" has no key", show_remote_name(&table.name)))
-            .hint("Give it a primary key that is not deferrable, or add it to the option exclude.")),
+            .hint("Upgrade every node of the cluster, give it a primary key, or add it to the option exclude.")),
         false => Ok(table),
     };
     let check = |surveyed: Surveyed| Surveyed {
@@ -153,6 +154,7 @@ pub(crate) async fn survey_tables(remote: &Remote, spec: &CaptureSpec) -> Result
 /// Returns the tables for a copy of all. A new subscription refuses a table that cannot be copied; another one goes on without it.
 pub(crate) async fn list_remote_tables(
     remote: &Remote,
+    meta: &MetaCatalog,
     object: &Object,
     spec: &CaptureSpec,
     is_new: bool,
@@ -162,7 +164,7 @@ pub(crate) async fn list_remote_tables(
         remote.call_unthrottled(remote.wrapper.list_captured(&remote.context, &remote.options, spec)).await?;
     }
     let (options, mut tables, mut failure) = (Options::read(object)?, Vec::new(), None);
-    for Surveyed { name, table, ids, .. } in survey_tables(remote, spec).await? {
+    for Surveyed { name, table, ids, .. } in survey_tables(remote, meta, spec).await? {
         match table {
             _ if options.excludes(&name) => {}
             Ok(table) => tables.push((table, ids)),

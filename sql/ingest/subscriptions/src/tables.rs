@@ -126,7 +126,11 @@ impl Subscribed {
         self.remote.columns.iter().map(find).collect()
     }
 
+    /// Whether the table has the remote key, or like the remote table none.
     pub(crate) fn has_key(&self, table: &TableDef) -> bool {
+        if self.remote.key.is_empty() {
+            return table.primary_key().is_none();
+        }
         let wanted = self.list_key().map(|column| Some(table.column(&column.name)?.id)).collect::<Option<Vec<_>>>();
         let actual = table.primary_key().and_then(|key| key.key_columns());
         wanted.zip(actual).is_some_and(|(wanted, actual)| {
@@ -268,8 +272,9 @@ async fn create_table(session: &mut Session, schema: &str, remote: &RemoteTable)
         run_statement(session, format!("CREATE SCHEMA {}", ident(schema))).await?;
     }
     let columns = remote.columns.iter().map(write_column).collect::<Vec<_>>().join(", ");
-    let (table, key) = (qualified_ident(schema, &remote.name.name), write_key(remote));
-    run_statement(session, format!("CREATE TABLE {table} ({columns}, PRIMARY KEY ({key}))")).await?;
+    let key = if remote.key.is_empty() { String::new() } else { format!(", PRIMARY KEY ({})", write_key(remote)) };
+    let table = qualified_ident(schema, &remote.name.name);
+    run_statement(session, format!("CREATE TABLE {table} ({columns}{key})")).await?;
     Ok(names::table(&*session.context()?, &object_name(&[schema.to_string(), remote.name.name.clone()]))?.id)
 }
 

@@ -47,7 +47,9 @@ impl Follower {
     pub(super) fn read_rows(&mut self, kind: u8, mut body: Reader<'_>, is_compressed: bool) -> Result<()> {
         let id = body.read_unsigned(6)?;
         let Some(&(number, _)) = self.transaction.mapped.get(&id) else { return Ok(()) };
-        self.transaction.changed.insert(number);
+        if !self.begin_change(number)? {
+            return Ok(());
+        }
         match self.push_rows(id, kind, body, is_compressed) {
             // The event's checksum was right, so the rows do not fit the definition.
             Err(error) if error.code() == SqlState::PROTOCOL_VIOLATION => self.refuse_change(number, error.message()),
@@ -84,7 +86,11 @@ impl Follower {
         self.expanded_bytes += inflated.as_ref().map_or(0, Vec::len);
         while !body.0.is_empty() {
             let remaining = body.0.len();
-            self.events.push(read_change(kind, *number, table, formats, &mut body)?);
+            if table.known.key.is_empty() {
+                self.events.extend(read_keyless_change(kind, *number, table, formats, &mut body)?);
+            } else {
+                self.events.push(read_change(kind, *number, table, formats, &mut body)?);
+            }
             self.event_bytes += size_of::<Event>() + width * size_of::<Cell>() + 2 * (remaining - body.0.len());
             self.reservation.resize(self.event_bytes.next_multiple_of(64 << 10))?;
         }
@@ -115,6 +121,29 @@ fn read_change(
         (None, Some(row)) => Event::Upsert { table, old_key: old_key.filter(|old| *old != select_key(&row)), row },
         (None, None) => Event::Delete { table, key: old_key.unwrap_or_default() },
     })
+}
+
+/// The receiver cannot have an old row that cannot be decoded.
+fn read_keyless_change(
+    kind: u8,
+    table: usize,
+    captured: &Captured,
+    formats: &[Format],
+    body: &mut Reader<'_>,
+) -> Result<Vec<Event>> {
+    let start = body.0;
+    let mut read_row = |is_present: bool| {
+        let mut failure = None;
+        let row = is_present.then(|| read_image(captured, formats, body, |_| true, &mut failure)).transpose()?;
+        Ok::<_, Error>(row.map(|row| failure.map_or(Ok(row), Err)))
+    };
+    let old = read_row(!matches!(kind, WRITE_ROWS | WRITE_ROWS_V1))?.and_then(Result::ok);
+    let reject = match read_row(!matches!(kind, DELETE_ROWS | DELETE_ROWS_V1))? {
+        Some(Ok(row)) => return Ok(vec![Event::Upsert { table, old_key: old, row }]),
+        Some(Err(error)) => Some(Event::Reject { table, raw: start[..start.len() - body.0.len()].to_vec(), error }),
+        None => None,
+    };
+    Ok(old.map(|key| Event::Delete { table, key }).into_iter().chain(reject).collect())
 }
 
 /// Decodes the wanted columns of one row. An invalid value sets `failure`, and the rest of the row is still consumed.

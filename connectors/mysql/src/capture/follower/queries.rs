@@ -113,8 +113,9 @@ impl Follower {
             match effect {
                 Effect::None => {}
                 Effect::Truncate => {
-                    self.transaction.changed.insert(number);
-                    self.events.push(Event::Truncate { table: number });
+                    if self.begin_change(number)? {
+                        self.events.push(Event::Truncate { table: number });
+                    }
                 }
                 Effect::Alter(clauses) => self.alter_table(number, &clauses, query.is_strict).await?,
                 Effect::RemovePartition { is_exchange: false } if self.keeps_removed_partitions => {}

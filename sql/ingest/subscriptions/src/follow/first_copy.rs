@@ -63,7 +63,8 @@ impl FirstCopy {
 impl Follower<'_> {
     /// Returns the capture with the events after the copy, or none if the task has to start again.
     pub(super) async fn copy_all(&mut self) -> Result<Option<Started>> {
-        let mut remote_tables = list_remote_tables(&self.remote, &self.task.object, &self.spec, false).await?;
+        let meta = self.task.database.engine.meta();
+        let mut remote_tables = list_remote_tables(&self.remote, &meta, &self.task.object, &self.spec, false).await?;
         if Box::pin(self.choose_tables(&mut remote_tables)).await? {
             return Ok(None);
         }

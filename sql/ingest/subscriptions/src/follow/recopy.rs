@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use futures::TryStreamExt;
-use sightline_connectors::database::{Capture, CaptureSpec, RemoteName, Surveyed};
+use sightline_connectors::database::{Capture, CaptureSpec, Event, RemoteName, RemoteTable, Surveyed, Visibility};
 use sightline_connectors::failure::{SCHEMA_CHANGED, is_row_error};
 use sightline_connectors::network::CONNECT_TIMEOUT;
 use sightline_foreign::server::Remote;
@@ -89,17 +89,59 @@ impl Agenda {
 pub(super) struct Recopy {
     pub(super) number: usize,
     /// The table's changes since the first fence, as far as they are not written.
-    pub(super) changes: Changes,
+    changes: Changes,
+    /// The same for a table without a key, each with its transaction. Only the snapshot tells which of them it lacks.
+    unsorted: Vec<(u64, Event)>,
+    visibility: Option<Visibility>,
     pub(super) held_bytes: usize,
     phase: Phase,
     started_at: Instant,
 }
 
+impl Recopy {
+    fn new(number: usize, batch: Box<Batch>) -> Recopy {
+        Recopy {
+            number,
+            changes: Changes::default(),
+            unsorted: Vec::new(),
+            visibility: None,
+            held_bytes: 0,
+            phase: Phase::Attaching(batch),
+            started_at: Instant::now(),
+        }
+    }
+
+    pub(super) fn hold_change(&mut self, table: &RemoteTable, transaction: u64, event: Event) -> Result<()> {
+        if !table.key.is_empty() {
+            return self.changes.merge(table, event);
+        }
+        self.unsorted.push((transaction, event));
+        Ok(())
+    }
+
+    /// Applies the held changes to the rows, which have been read.
+    async fn apply_held(&mut self, table: &Subscribed) -> Result<()> {
+        let Phase::CatchingUp(batch) = &mut self.phase else { return Err(Error::internal("a copy has no rows yet")) };
+        let mut changes = std::mem::take(&mut self.changes);
+        for (transaction, event) in std::mem::take(&mut self.unsorted) {
+            let is_seen = self.visibility.as_ref().and_then(|has_seen| has_seen(transaction));
+            if !is_seen.ok_or_else(|| report_unclear_snapshot(&table.remote.name))? {
+                changes.merge(&table.remote, event)?;
+            }
+        }
+        self.held_bytes = 0;
+        Box::pin(batch.apply_changes(table, changes)).await
+    }
+}
+
+/// The transaction with the copied rows, and for a table without a key what their snapshot has seen.
+type Copied = (Box<Batch>, Option<Visibility>);
+
 enum Phase {
     /// Before the first fence.
     Attaching(Box<Batch>),
     /// Dropping the set cancels its one task.
-    Reading(JoinSet<Result<Box<Batch>>>),
+    Reading(JoinSet<Result<Copied>>),
     /// Before the second fence.
     CatchingUp(Box<Batch>),
 }
@@ -127,7 +169,8 @@ impl Follower<'_> {
 
     async fn survey_source(&mut self) -> Result<()> {
         self.commit(None).await?;
-        let outcome = timeout(CONNECT_TIMEOUT, survey_tables(&self.remote, &self.spec)).await;
+        let meta = self.task.database.engine.meta();
+        let outcome = timeout(CONNECT_TIMEOUT, survey_tables(&self.remote, &meta, &self.spec)).await;
         let now = Instant::now();
         (self.agenda.earliest_survey, self.agenda.next_survey) = (now + SURVEY_PAUSE, now + SURVEY_INTERVAL);
         let surveyed = match outcome {
@@ -182,9 +225,7 @@ impl Follower<'_> {
             }
             Err(error) => return Err(error),
         }
-        let (number, phase) = (self.tables.len() - 1, Phase::Attaching(batch));
-        self.recopy =
-            Some(Recopy { number, changes: Changes::default(), held_bytes: 0, phase, started_at: Instant::now() });
+        self.recopy = Some(Recopy::new(self.tables.len() - 1, batch));
         Ok(true)
     }
 
@@ -201,7 +242,7 @@ impl Follower<'_> {
                 Ok(())
             }
             Phase::Reading(_) => Err(Error::internal("a fence was reached that nobody had set")),
-            Phase::CatchingUp(mut batch) => {
+            Phase::CatchingUp(_) => {
                 debug_assert!(!self.is_partial && self.open.is_empty(), "a fence follows a commit");
                 self.agenda.rest_table(&table.remote.name, recopy.started_at.elapsed());
                 self.commit(None).await?;
@@ -209,14 +250,16 @@ impl Follower<'_> {
                 extra.stopped.retain(|stopped| !stopped.is_of(&table.remote.name));
                 let mut progress = extra.write(self.task.progress.clone());
                 progress.tables_copied_at.insert(table.id.0, self.task.database.engine.clock().now_us());
+                let number = recopy.number;
                 let swap = async {
-                    Box::pin(batch.apply_changes(&table, recopy.changes)).await?;
+                    recopy.apply_held(&table).await?;
+                    let Phase::CatchingUp(batch) = recopy.phase else { unreachable!("the phase was just matched") };
                     batch.commit(self.task, progress).await
                 };
                 match swap.await {
                     // After other errors the commit may have happened.
                     Err(error) if needs_person(&error) || error.code() == SqlState::SERIALIZATION_FAILURE => {
-                        self.fail_copy(recopy.number, error).await
+                        self.fail_copy(number, error).await
                     }
                     outcome => outcome,
                 }
@@ -232,15 +275,14 @@ impl Follower<'_> {
             Phase::Reading(tasks) => match if is_full { tasks.join_next().await } else { tasks.try_join_next() } {
                 Some(joined) => {
                     let read = joined.map_err(|_| Error::internal("the copy of a table has panicked"))?;
-                    read.map(|batch| recopy.phase = Phase::CatchingUp(batch)).map(|()| true)
+                    read.map(|(batch, visibility)| {
+                        (recopy.phase, recopy.visibility) = (Phase::CatchingUp(batch), visibility);
+                        true
+                    })
                 }
                 None => Ok(false),
             },
-            Phase::CatchingUp(batch) if is_full => {
-                recopy.held_bytes = 0;
-                let changes = std::mem::take(&mut recopy.changes);
-                Box::pin(batch.apply_changes(&self.tables[number], changes)).await.map(|()| false)
-            }
+            Phase::CatchingUp(_) if is_full => recopy.apply_held(&self.tables[number]).await.map(|()| false),
             Phase::Attaching(_) | Phase::CatchingUp(_) => Ok(false),
         };
         match outcome {
@@ -294,10 +336,10 @@ impl Follower<'_> {
 
     /// Confines an error of a batch to the table that has caused it, if it can. The task starts again either way.
     pub(super) async fn confine_error(&mut self, error: Error) -> Error {
+        let due = if self.options.recopies { State::Due } else { State::Held };
         let (number, state) = match (self.altered.take(), self.written.take()) {
-            (Some(number), _) if is_confinable(&error) => {
-                (number, if self.options.recopies { State::Due } else { State::Held })
-            }
+            (Some(number), _) if is_confinable(&error) => (number, due),
+            (_, Some(number)) if error.code() == SCHEMA_CHANGED => (number, due),
             (_, Some(number)) if is_row_error(&error) => (number, State::Paused),
             _ => return error,
         };
@@ -327,8 +369,14 @@ impl Follower<'_> {
     }
 }
 
-async fn read_rows(mut batch: Box<Batch>, remote: Remote, spec: CaptureSpec, table: Subscribed) -> Result<Box<Batch>> {
-    let mut chunks = remote.wrapper.copy_table(&remote.context, &remote.options, &spec, &table.remote).await?;
+async fn read_rows(mut batch: Box<Batch>, remote: Remote, spec: CaptureSpec, table: Subscribed) -> Result<Copied> {
+    let (wrapper, context, options) = (&remote.wrapper, &remote.context, &remote.options);
+    let (mut chunks, visibility) = if table.remote.key.is_empty() {
+        let (chunks, visibility) = wrapper.snapshot_table(context, options, &spec, &table.remote).await?;
+        (chunks, Some(visibility))
+    } else {
+        (wrapper.copy_table(context, options, &spec, &table.remote).await?, None)
+    };
     let (mut loader, mut memory) = (batch.open_loader(&table)?, remote.context.memory.open_reservation());
     while let Some(chunk) = chunks.try_next().await? {
         memory.resize(chunk.count_bytes())?;
@@ -336,5 +384,14 @@ async fn read_rows(mut batch: Box<Batch>, remote: Remote, spec: CaptureSpec, tab
         Box::pin(batch.load_chunk(&mut loader, chunk)).await?;
     }
     batch.close_loader(loader).await?;
-    Ok(batch)
+    Ok((batch, visibility))
+}
+
+fn report_unclear_snapshot(name: &RemoteName) -> Error {
+    let name = show_remote_name(name);
+    let message = format!("remote table \"{name}\" has no key, and was written just as its copy began");
+    Error::new(SCHEMA_CHANGED, message).hint(
+        "The copy starts again. If this repeats, give the table a primary key; \
+         or in MySQL grant LOCK TABLES to the user, and in PostgreSQL subscribe to the primary.",
+    )
 }
