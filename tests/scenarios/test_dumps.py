@@ -240,6 +240,19 @@ class DumpTest(ServerTest):
         run_program(self.server, "pg_restore", "--single-transaction", "--clean", "-d", self.tenant, archive)
         self.assertEqual(self.db.run("SELECT * FROM endpoint('e')"), "tea|5")
 
+    def test_tables_with_dropped_columns_are_dumped(self):
+        self.db.run("""
+            CREATE TABLE t (a int, b int, c text DEFAULT 'x' UNIQUE, d int); COMMENT ON COLUMN t.c IS 'kept';
+            CREATE TABLE p (gone int, k int) PARTITION BY LIST (k); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);
+            ALTER TABLE t DROP b, DROP d; ALTER TABLE p DROP gone; CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2);
+            INSERT INTO t VALUES (1); INSERT INTO p VALUES (1), (2)""")
+        dropped = """SELECT attname, atttypid, relnatts FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+            WHERE relname = 't' AND attisdropped ORDER BY attnum"""
+        self.assertEqual(self.db.run(dropped), "........pg.dropped.2........|0|4\n........pg.dropped.4........|0|4")
+        copy, _ = self.restore(self.dump().stdout)
+        self.assertEqual(copy.run("SELECT *, col_description('t'::regclass, 2) FROM t"), "1|x|kept")
+        self.assertEqual(copy.run("TABLE p1 UNION ALL TABLE p2 ORDER BY 1"), "1\n2")
+
     def test_literals_keep_the_types_of_their_neighbours(self):
         self.db.run("""
             CREATE TYPE level AS ENUM ('low', 'high'); CREATE TABLE t AS SELECT 1 AS id, 'low'::level AS l;

@@ -10,6 +10,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::sequence::SEQUENCE_COLUMNS;
 use sightline_storage::catalog::{IndexKey, TableDef};
 use sightline_types::error::Result;
+use sightline_types::ids::ColumnId;
 use sightline_types::sql_type::SqlType;
 
 /// `pg_type.oid` of `cstring`.
@@ -52,6 +53,7 @@ struct Attribute<'a> {
     number: u16,
     /// Its number is negative.
     system: bool,
+    is_dropped: bool,
     not_null: bool,
     has_default: bool,
     identity: &'static str,
@@ -71,6 +73,7 @@ impl<'a> Attribute<'a> {
             collation: None,
             number,
             system: false,
+            is_dropped: false,
             not_null: false,
             has_default: false,
             identity: "",
@@ -105,6 +108,8 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
                 },
             ));
         }
+        let dropped = (1..table.next_column).filter(|number| table.column_by_id(ColumnId(*number)).is_none());
+        dropped.for_each(|number| rows.push(describe_dropped(ctx, table.id.0, number)));
     }
     for view in objects::views(ctx) {
         for ((number, (name, ty)), collation) in
@@ -174,6 +179,13 @@ fn system_columns(ctx: &QueryContext) -> impl Iterator<Item = [Value; COLUMNS.le
     })
 }
 
+/// pg_dump refuses a table with a gap in the numbers of its columns.
+fn describe_dropped(ctx: &QueryContext, relation: u32, number: u16) -> [Value; COLUMNS.len()] {
+    let name = format!("........pg.dropped.{number}........");
+    let column = Attribute::new(relation, &name, &SqlType::Integer, number);
+    values(ctx, &Attribute { type_oid: Some(0), is_dropped: true, ..column })
+}
+
 fn key_type<'a>(table: &'a TableDef, key: &'a IndexKey) -> Option<&'a SqlType> {
     match key {
         IndexKey::Column(id) => table.column_by_id(*id).map(|c| &c.ty),
@@ -197,7 +209,7 @@ fn values(ctx: &QueryContext, a: &Attribute<'_>) -> [Value; COLUMNS.len()] {
         a.relation.into(),
         a.name.to_string().into(),
         oid.into(),
-        (if a.system { 0 } else { -1 }).into(),
+        (if a.system || a.is_dropped { 0 } else { -1 }).into(),
         a.type_oid.and(ty).map_or_else(|| a.ty.typlen(), |t| t.len).into(),
         (i32::from(a.number) * if a.system { -1 } else { 1 }).into(),
         i32::from(matches!(a.ty, SqlType::Array(_)) && !is_view(ctx, a.relation)).into(),
@@ -212,10 +224,10 @@ fn values(ctx: &QueryContext, a: &Attribute<'_>) -> [Value; COLUMNS.len()] {
         a.has_default.into(),
         a.identity.into(),
         a.generated.into(),
-        false.into(),
+        a.is_dropped.into(),
         true.into(),
         a.collation.unwrap_or(collation).into(),
-        if a.system { Value::Null } else { access::of_column(ctx, a.relation, a.number) },
+        if a.system || a.is_dropped { Value::Null } else { access::of_column(ctx, a.relation, a.number) },
         a.remote_name.map(|name| vec![format!("column_name={name}")]).into(),
     ]
 }

@@ -143,10 +143,10 @@ fn composite(def: &TypeDef, fields: usize) -> [Value; COLUMNS.len()] {
 fn values(ctx: &QueryContext, object: &Object<'_>) -> [Value; COLUMNS.len()] {
     let is_partitioned = |table: &TableDef| partition::is_partitioned(&ctx.snapshot.catalog, table.id);
     let (kind, columns, checks) = match object {
-        Object::Table(t) if is_partitioned(t) => ("p", t.columns.len(), t.checks.len()),
+        Object::Table(t) if is_partitioned(t) => ("p", count_attributes(t), t.checks.len()),
         Object::Index(t, i) if is_partitioned(t) => ("I", i.columns.len() + i.include.len(), 0),
-        Object::Table(t) if object.is_foreign() => ("f", t.columns.len(), 0),
-        Object::Table(t) => (if object.is_materialized() { "m" } else { "r" }, t.columns.len(), t.checks.len()),
+        Object::Table(t) if object.is_foreign() => ("f", count_attributes(t), 0),
+        Object::Table(t) => (if object.is_materialized() { "m" } else { "r" }, count_attributes(t), t.checks.len()),
         Object::View(v) => ("v", v.columns.len(), 0),
         Object::Index(_, i) => ("i", i.columns.len() + i.include.len(), 0),
         Object::Sequence(_) => ("S", SEQUENCE_COLUMNS.len(), 0),
@@ -260,4 +260,9 @@ fn options(ctx: &QueryContext, object: &Object<'_>) -> Option<Vec<String>> {
         return None;
     }
     Some(options.into_iter().map(|(name, value)| format!("{name}={value}")).collect())
+}
+
+/// Dropped columns count too.
+fn count_attributes(table: &TableDef) -> usize {
+    table.columns.len().max(usize::from(table.next_column).saturating_sub(1))
 }
