@@ -310,6 +310,7 @@ class SourcePlugins(StreamTest):
         self.db.run(self.define_files("", "(id int, name text)"))
         self.assertEqual((self.db.run("SELECT * FROM s"), self.db.run("TABLE v")), ("1|x", "1|1"))
         self.assertEqual(self.db.run("SELECT name, _line FROM s"), "x|1")
+        self.assertEqual(self.db.run("ALTER TABLE s ADD more int; SELECT * FROM s"), "1|x|")
 
     def test_a_dump_carries_a_source_with_its_function(self):
         (self.folder / "a").write_bytes(pack(7))

@@ -87,7 +87,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("sql/objects/campaigns", "campaigns", &["channels", "segments"]),
     ("sql/objects/reports", "reports", &["channels", "dashboards"]),
     ("sql/ingest/foreign", "foreign", &["mongodb", "mysql", "postgres", "session"]),
-    ("sql/ingest/sources", "sources", &["foreign", "kafka", "lifecycle", "push", "rest"]),
+    ("sql/ingest/sources", "sources", &["foreign", "kafka", "lifecycle", "push", "rest", "routines"]),
     ("sql/ingest/subscriptions", "subscriptions", &["foreign", "lifecycle"]),
     ("sql/ingest/sinks", "sinks", &["foreign", "kafka", "lifecycle"]),
     ("sql/ingest/quality", "quality", &["segments"]),

@@ -94,7 +94,7 @@ impl Analysis<'_> {
         let all = self.starred(level, only);
         let tables = &self.scopes[level].tables;
         let hides = |table: &Table, column: &str| table.oid.is_some_and(|oid| is_hidden_column(self.ctx, oid, column));
-        let has_hidden = |table: &Table| table.columns.last().is_some_and(|last| hides(table, &last.name));
+        let has_hidden = |table: &Table| table.columns.iter().any(|column| hides(table, &column.name));
         if all.is_none() || !(needs_column_lists(select) || tables.iter().any(has_hidden)) {
             return Ok(all);
         }
