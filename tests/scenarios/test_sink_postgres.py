@@ -79,7 +79,7 @@ class Tables(TableTest):
               '2026-01-05 10:00:00.123456+02', '2026-02-03 04:05:06.789', '0044-03-15 BC', '-1 day 2 hours', 0.1, true,
               'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', '10.0.0.1/8', '[1,2.5]');
             INSERT INTO t (id, "姓名", big, at, ratio) VALUES (2, '', 'NaN', 'infinity', '-Infinity')""")
-        self.send(define_sink(options=""", schema = '销 售', table = '订"单'''"""))
+        self.send(define_sink(options=""", schema_name = '销 售', table_name = '订"单'''"""))
         self.assertEqual(
             self.remote.run(COLUMNS % table.replace("'", "''")),
             "id bigint, 姓名 character varying(40), order text[], counts integer[], doc jsonb, raw json, "
@@ -125,6 +125,13 @@ class Tables(TableTest):
         self.assertEqual(self.remote.run("SELECT count(note) FROM t"), "98")
         self.send("ALTER TABLE t ADD note text; DELETE FROM t WHERE id = 5")
         self.assert_same()
+
+    def test_a_copy_clears_renamed_columns_and_converts_any_type(self):
+        self.send(f"CREATE TABLE t (id int PRIMARY KEY, a text); INSERT INTO t VALUES (1, '西湖'); {define_sink()}")
+        self.send("ALTER TABLE t RENAME a TO b; INSERT INTO t VALUES (2, 'x')")
+        self.assertEqual(self.remote.run("SELECT id, a, b FROM t ORDER BY 1"), "1||西湖\n2||x")
+        self.send("ALTER TABLE t ALTER b TYPE int USING length(b); INSERT INTO t VALUES (3, 0)")
+        self.assertEqual(self.remote.run("SELECT sum(b) FROM t"), "3")
 
     def test_a_table_of_the_user_needs_only_privileges_on_rows(self):
         self.db.run("""CREATE TABLE t (id int PRIMARY KEY, size text, code text);
@@ -180,7 +187,7 @@ class Tables(TableTest):
         self.assertEqual(self.db.run(COPY_REASON), "")
 
     def test_an_emptied_or_dropped_table_is_filled_again(self):
-        self.send(f"{ACCOUNTS}; " + define_sink(options=", schema = 'copies'"))
+        self.send(f"{ACCOUNTS}; " + define_sink(options=", schema_name = 'copies'"))
         for number, damage in enumerate(["TRUNCATE copies.t", "DROP TABLE copies.t", "DROP SCHEMA copies CASCADE"], 1):
             self.remote.run(damage)
             self.send(f"DELETE FROM t WHERE id = {number}")
@@ -192,12 +199,28 @@ class Tables(TableTest):
         self.send("DELETE FROM t WHERE id > 50")
         self.assert_same()
 
+    def test_usage_alone_does_not_let_a_role_write(self):
+        self.db.run("""CREATE ROLE ann LOGIN; GRANT USAGE ON FOREIGN SERVER pg TO ann;
+            GRANT CREATE ON SCHEMA public TO ann""")
+        ann = self.server.connect(self.tenant, "ann")
+        self.addCleanup(ann.close)
+        ann.run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+        self.assertRegex(ann.error(define_sink()), "^42501 permission denied to write to server pg")
+        self.assertRegex(self.db.error("ALTER SERVER pg OPTIONS (ADD updatable 'maybe')"), "^22023")
+        self.db.run("ALTER SERVER pg OPTIONS (ADD updatable 'true')")
+        ann.run(define_sink())
+        ann.run("ALTER TABLE t RENAME TO u; INSERT INTO u VALUES (2)")
+        wait_for(lambda: ann.run("SELECT state, lag FROM sys.sinks") == "running|0")
+        self.assertEqual(self.remote.run("SELECT id FROM t ORDER BY 1"), "1\n2")
+        self.db.run("ALTER SERVER pg OPTIONS (DROP updatable)")
+        wait_for(lambda: ann.run("SELECT state, left(reason, 5) FROM sys.sinks") == "paused|42501")
+
     def test_invalid_destinations(self):
         self.db.run(ACCOUNTS)
         for options, expected in [
-            ("table = ''", "22023 .*1 to 63 bytes"),
-            (f"schema = '{'名' * 22}'", "22023 .*1 to 63 bytes"),
-            ("table = 'sightline_sinks'", "42939"),
+            ("table_name = ''", "22023 .*1 to 63 bytes"),
+            (f"schema_name = '{'名' * 22}'", "22023 .*1 to 63 bytes"),
+            ("table_name = 'sightline_sinks'", "42939"),
             ("replace_rows = 'maybe'", "22023 .*replace_rows"),
         ]:
             self.assertRegex(self.db.error(define_sink(options=f", {options}")), f"^{expected}")

@@ -4,7 +4,9 @@ import datetime
 import io
 import itertools
 import random
+import shutil
 import subprocess
+import tarfile
 import threading
 from contextlib import closing, suppress
 from decimal import Decimal
@@ -14,7 +16,7 @@ import psycopg
 import pyarrow.parquet as pq
 from bucket import NAME, Bucket
 from cluster import Cluster, ClusterTest, wait_until
-from harness import Server, ServerTest, wait_for
+from harness import REPOSITORY, Server, ServerTest, wait_for
 
 PROGRAMS = "/usr/lib/postgresql/15/bin"
 ORDERS = "CREATE TABLE orders (id int PRIMARY KEY, item text); INSERT INTO orders VALUES (1, '茶'), (2, 'milk');"
@@ -186,6 +188,15 @@ class Changes(SinkTest):
         self.assertEqual(self.take_copy("ALTER SINK out RESTART")[0], [(1, None, None, 4)])
         self.assertEqual(self.take_copy("TRUNCATE t"), ([], "the table was truncated or rewritten"))
 
+    def test_changes_of_user_types_are_followed(self):
+        self.db.run("""CREATE TYPE state AS ENUM ('new'); CREATE TABLE t (s state PRIMARY KEY, more state[]);
+            INSERT INTO t VALUES ('new', '{new}')""")
+        self.create_sink("t")
+        self.db.run("ALTER TYPE state ADD VALUE 'paid'; ALTER TYPE state ADD VALUE 'cart' BEFORE 'new'")
+        self.assertEqual(self.take_rows("INSERT INTO t VALUES ('paid', '{cart}')"), [("insert", "paid", ["cart"])])
+        renamed = self.take_copy("ALTER TYPE state RENAME VALUE 'cart' TO 'open'")
+        self.assertEqual(renamed[0], [("new", ["new"]), ("paid", ["open"])])
+
     def test_deletes_beyond_the_history_need_a_copy(self):
         self.db.run(ORDERS)
         self.db.run("VACUUM orders")
@@ -193,7 +204,7 @@ class Changes(SinkTest):
         self.db.run("PAUSE SINK out; DELETE FROM orders WHERE id = 2")
         self.db.run("ALTER TABLE orders SET (history = '0 seconds')")
         self.db.run("VACUUM FULL orders")
-        self.assertEqual(self.take_copy("RESUME SINK out"), ([(1, "茶")], "the table's history lacks some deleted rows"))
+        self.assertEqual(self.take_copy("RESUME SINK out"), ([(1, "茶")], "the table's history lacks some removed rows"))
 
     def test_expired_rows_stay_at_the_destination(self):
         self.db.run("""CREATE TABLE logs (at timestamptz NOT NULL, n int) PARTITION BY day(at);
@@ -239,6 +250,12 @@ class Protection(SinkTest):
             ALTER POLICY own ON people USING (seller IN (SELECT seller FROM teams))"""
         self.assertEqual(self.take_copy(teams)[0], [])
         self.assertEqual(self.take_copy("INSERT INTO teams VALUES ('bob')")[0], [(1, "?"), (3, "?")])
+        self.db.run("""CREATE FUNCTION shown(n int) RETURNS bool IMMUTABLE RETURN n = 1;
+            CREATE VIEW ids AS SELECT n FROM generate_series(1, 3) n WHERE shown(n); GRANT SELECT ON ids TO ann""")
+        self.assertEqual(self.take_copy("ALTER POLICY own ON people USING (id IN (TABLE ids))")[0], [(1, "?")])
+        replace = "CREATE OR REPLACE FUNCTION shown(n int) RETURNS bool IMMUTABLE RETURN n = 2"
+        self.assertEqual(self.take_copy(replace)[0], [(2, "?")])
+        self.assertEqual(self.take_copy("CREATE OR REPLACE VIEW ids AS SELECT 3 AS n")[0], [(3, "?")])
         self.assertRegex(self.db.error("ALTER SINK out SET KEY (phone)"), '^42501 key column "phone" is masked')
         self.db.run("REVOKE SELECT ON people FROM ann")
         self.assertRegex(self.await_pause(), "^42501: permission denied for table people")
@@ -281,6 +298,7 @@ class Protection(SinkTest):
         for sql in ("DROP TABLE orders", "ALTER TABLE orders DROP item"):
             self.assertRegex(self.db.error(sql), "^2BP01")
         self.assertRegex(self.db.error("ALTER SINK out RESTART AT 'now'"), "^0A000")
+        self.assertRegex(self.db.error(define_sink(f"{self.tenant}/", name="twin")), "^42710")
         self.assertRegex(self.db.error("EXECUTE SINK out"), "^55000")
         self.assertEqual(self.db.run("DROP TABLE orders CASCADE; SELECT count(*) FROM sys.sinks"), "0")
 
@@ -319,6 +337,19 @@ class Crashes(SinkTest):
             server.restart()
             with closing(server.connect()) as self.db:
                 self.assertEqual(self.take_rows(), [("insert", 3, "once")])
+
+    def test_a_sink_of_a_release_goes_on_without_a_copy(self):
+        with closing(Server()) as server:
+            server.kill()
+            shutil.rmtree(server.data)
+            with tarfile.open(REPOSITORY / "tests/released/format-19/data.tar.gz") as archive:
+                archive.extractall(server.data, filter="data")
+            server.start()
+            with closing(server.connect()) as db:
+                db.run("RESUME SINK archive")
+                wait_for(lambda: db.run(IS_CURRENT) == "t")
+            rows = duckdb.sql(f"SELECT _op, id, state FROM '{server.files}/orders/*.parquet'").fetchall()
+            self.assertEqual(rows, [("delete", 2, None), ("update", 1, "paid")])
 
     def test_replay_gives_the_table_after_ten_kills(self):
         chance = random.Random(5)

@@ -83,7 +83,7 @@ impl Destination {
         }
         if self.table.name == POSITIONS_TABLE {
             let message = format!("table name \"{POSITIONS_TABLE}\" is reserved for the positions of sinks");
-            return Err(Error::new(SqlState::RESERVED_NAME, message).hint("Set the option table to another name."));
+            return Err(Error::new(SqlState::RESERVED_NAME, message).hint("Set the option table_name to another name."));
         }
         Ok(())
     }
@@ -177,7 +177,7 @@ impl TableWriter {
         let table = quote_table(&self.destination.table);
         let mut statements = match (is_empty, header.is_copy) {
             (true, _) => vec![staging.write_fill(&table)],
-            (false, true) => staging.write_replacement(&table, &shapes),
+            (false, true) => [staging.write_replacement(&table, &shapes), layout.write_clearing(&table)].concat(),
             (false, false) => staging.write_changes(&table, &shapes),
         };
         statements.extend(layout.write_key(&self.destination, oid, self.connection.get_major_version()));

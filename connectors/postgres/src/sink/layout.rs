@@ -20,6 +20,8 @@ pub(super) struct Layout {
     /// The actions of ALTER TABLE.
     actions: Vec<String>,
     needs_key: bool,
+    /// The quoted columns that the last batch had and this one lacks.
+    abandoned: Vec<String>,
 }
 
 impl Layout {
@@ -37,7 +39,10 @@ impl Layout {
             match actual {
                 None => actions.push(format!("ADD {column} {wanted}")),
                 Some(actual) if chosen_by_user.is_none() && *actual != wanted => {
-                    actions.push(format!("ALTER {column} TYPE {wanted} USING {column}::text::{wanted}"));
+                    // A copy of all rows follows, and the old values may not fit the new type.
+                    let is_key = destination.list_key_names().contains(name);
+                    let value = if is_key { format!("{column}::text::{wanted}") } else { "NULL".to_string() };
+                    actions.push(format!("ALTER {column} TYPE {wanted} USING {value}"));
                 }
                 Some(_) => {}
             }
@@ -45,7 +50,17 @@ impl Layout {
             columns.insert(name.clone(), chosen_by_user.is_none().then_some(wanted));
         }
         let needs_key = table.is_none() || old_key.is_some();
-        Layout { types, columns, oid: table.map(|table| table.oid), actions, needs_key }
+        let earlier = state.find_writer().into_iter().flat_map(|entry| entry.columns.keys());
+        let exists = |name: &String| table.is_some_and(|table| table.types.contains_key(name));
+        let abandoned = earlier.filter(|name| !columns.contains_key(*name) && exists(name));
+        let abandoned = abandoned.map(|name| escape_identifier(name)).collect();
+        Layout { types, columns, oid: table.map(|table| table.oid), actions, needs_key, abandoned }
+    }
+
+    /// The statements that clear the columns which a copy no longer has. Masks and erasures would never reach their values.
+    pub(super) fn write_clearing(&self, table: &str) -> Vec<String> {
+        let write = |column| format!("UPDATE {table} SET {column} = NULL WHERE num_nonnulls({column}) > 0");
+        self.abandoned.iter().map(write).collect()
     }
 
     /// Returns the table's OID.

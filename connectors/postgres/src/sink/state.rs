@@ -102,7 +102,7 @@ impl Table {
         let Some(first) = rows.first() else { return Ok(None) };
         if !first.is_true(1) {
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("remote relation {table} is not a table"))
-                .hint("Set the option table to another name."));
+                .hint("Set the option table_name to another name."));
         }
         let types = rows.iter().filter_map(|row| Some((row.get(2)?.to_string(), row.get(3)?.to_string()))).collect();
         let key = rows.iter().filter(|row| row.get(4).is_some()).filter_map(|row| row.get(2).map(str::to_string));

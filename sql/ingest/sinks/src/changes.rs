@@ -79,7 +79,7 @@ impl Difference {
             false => count(&deleted) < gone && table.def.retention_us.is_none(),
         };
         if is_incomplete {
-            return Ok(Difference::Unavailable("the table's history lacks some deleted rows"));
+            return Ok(Difference::Unavailable("the table's history lacks some removed rows"));
         }
         let memory = MemoryConsumer::new("deleted keys of a sink").register(&ctx.memory.pool());
         let keys = count(&deleted).max(count(&possibly_sent));

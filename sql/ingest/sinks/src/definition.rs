@@ -25,6 +25,7 @@ use crate::destination::{SinkType, Target};
 use crate::feed::Feed;
 use crate::types::find_type;
 
+const REMOTE_TABLE: &str = "table_name";
 const BATCH_INTERVAL: &str = "batch_interval";
 const BATCH_INTERVAL_MAX: Duration = Duration::from_hours(24);
 
@@ -72,7 +73,9 @@ impl Sink {
     /// Whether a writer that was opened for `target` fits its rows.
     pub(crate) fn fits(&self, target: &Target) -> bool {
         let own = &self.target;
-        (&own.columns, &own.key, &own.table_name) == (&target.columns, &target.key, &target.table_name)
+        // Equality of types ignores the labels of enums and the fields of composite types.
+        let describe = |target: &Target| format!("{:?}", (&target.columns, &target.key, &target.table_name));
+        describe(own) == describe(target)
     }
 }
 
@@ -117,6 +120,17 @@ pub(crate) fn check_options(sink: &Object, run_options: &[&str]) -> Result<()> {
     specs.iter().filter(|spec| spec.is_required).try_for_each(|spec| options.require(spec.name).map(drop))
 }
 
+/// Stores the default of the option `table_name`, so that a rename of the local table does not move the destination.
+pub(crate) fn fix_remote_table(catalog: &TenantCatalog, sink: &mut Object) -> Result<()> {
+    if let Some(table) = catalog.table(read_table(sink)?)
+        && list_options(sink)?.contains(&REMOTE_TABLE)
+        && sink.clauses.options.iter().all(|(name, _)| name != REMOTE_TABLE)
+    {
+        sink.clauses.options.push((REMOTE_TABLE.to_string(), OptionValue::Text(table.name.clone())));
+    }
+    Ok(())
+}
+
 fn read_settings(sink: &Object) -> Settings {
     let convert = |value: &OptionValue| match value {
         OptionValue::Text(text) => Setting::Text(text.clone()),
@@ -132,6 +146,19 @@ fn parse_batch_interval(options: &Options) -> Result<Option<Duration>> {
         interval.ok_or_else(|| refuse_option(BATCH_INTERVAL, "a duration of at most one day, such as '5 seconds'"))
     };
     options.get(BATCH_INTERVAL).map(parse).transpose()
+}
+
+/// Refuses a folder that another sink writes to, since a copy voids all earlier files.
+pub(crate) fn check_folder(catalog: &TenantCatalog, sink: &Object) -> Result<()> {
+    let read_folder = |sink: &Object| Some(sink.option("path")?.trim_end_matches('/').to_string());
+    let Some(folder) = read_folder(sink) else { return Ok(()) };
+    for other in catalog.objects.values().filter(|def| def.kind == ObjectKind::Sink && def.id != sink.def.id) {
+        if read_folder(&Object::load(other)?).as_ref() == Some(&folder) {
+            return Err(Error::new(SqlState::DUPLICATE_OBJECT, format!("another sink writes to \"{folder}\""))
+                .hint("Give each sink a folder of its own."));
+        }
+    }
+    Ok(())
 }
 
 /// A hash of what is sent where. A position means nothing for another address.

@@ -1,18 +1,14 @@
 //! The table of a sink as its owner sees it: the columns, the key, and queries over some of the rows.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, RecordBatch};
 use futures::TryStreamExt;
 use sightline_context::answer::RowStream;
 use sightline_context::catalog::objects::qualify_name;
-use sightline_context::derived::list_inputs;
-use sightline_context::digest::{digest, identity};
-use sightline_context::masking::{ColumnRules, list_masked};
+use sightline_context::digest::identity;
+use sightline_context::masking::list_masked;
 use sightline_context::object::Object;
-use sightline_context::protect::policy::{Command, Predicate};
-use sightline_context::protect::{Readers, list_row_filters};
 use sightline_context::query::QueryContext;
 use sightline_context::settings::Settings;
 use sightline_plan::{decode_row_numbers, plan_query, run};
@@ -26,7 +22,8 @@ use sightline_types::ids::{ColumnId, TableId};
 use sightline_types::sql_type::SqlType;
 
 use crate::definition::read_table;
-use crate::position::Mark;
+use crate::fingerprint::{hash_columns, hash_policies};
+use crate::position::{ColumnMark, Mark};
 
 /// The key of a table that has none.
 const ROW_COLUMN: &str = "_row";
@@ -88,14 +85,14 @@ impl Feed {
 
     /// Whether rows that were sent at `earlier` and have not changed since still look the same.
     pub(crate) fn has_same_view(&self, earlier: &Mark) -> bool {
-        // The destination still has the values of a dropped column with the same name.
-        let is_null_in_old_rows = |id: u32, name: &str| {
+        let is_null_in_old_rows = |id: u32| {
             let column = self.table.def.columns.iter().find(|column| u32::from(column.id.0) == id);
             column.is_some_and(|column| column.missing.is_none() && column.generated.is_none())
-                && earlier.columns.values().all(|(old_name, _)| old_name != name)
         };
-        let is_unchanged = |(id, hashes): (&u32, &(String, String))| {
-            earlier.columns.get(id).map_or_else(|| is_null_in_old_rows(*id, &hashes.0), |old| old == hashes)
+        let is_unchanged = |(id, new): (&u32, &ColumnMark)| match earlier.columns.get(id) {
+            Some(old) => old.name == new.name && old.form == new.form && old.labels.is_subset(&new.labels),
+            // The destination may still have the values of a dropped column with the same name.
+            None => is_null_in_old_rows(*id) && earlier.columns.values().all(|old| old.name != new.name),
         };
         self.mark.view == earlier.view && self.mark.columns.iter().all(is_unchanged)
     }
@@ -238,37 +235,4 @@ fn is_unique(table: &TableDef, key: &[ColumnId]) -> bool {
         let columns = index.key_columns().unwrap_or_default();
         !columns.is_empty() && columns.iter().all(|id| key.contains(id) && has_no_repeated_nulls(id))
     })
-}
-
-/// Returns a hash of what decides which rows the owner sees, and the other tables that this depends on.
-fn hash_policies(ctx: &QueryContext, table: &TableDef) -> Result<(Option<String>, Vec<TableId>)> {
-    let conditions = list_row_filters(ctx, table, &Readers::new(&ctx.identity), &[Command::Select])?;
-    if conditions.is_empty() {
-        return Ok((None, Vec::new()));
-    }
-    let predicate = Predicate::combine(&conditions);
-    let inputs = Vec::from_iter(list_inputs(&ctx.snapshot.catalog, &predicate.reads, |_| false).iter().map(|t| t.id));
-    let changes = Vec::from_iter(inputs.iter().map(|id| ctx.snapshot.tables.get(id).map(|input| input.changes())));
-    let roles = Vec::from_iter(ctx.identity.roles.iter().map(|role| role.0));
-    Ok((Some(identity(&(predicate.sql, changes, &ctx.identity.role_name, roles))), inputs))
-}
-
-fn hash_columns(
-    ctx: &QueryContext,
-    table: &TableDef,
-    sent: &[&ColumnDef],
-    masked: &[ColumnId],
-) -> Result<BTreeMap<u32, (String, String)>> {
-    let (catalog, rules) = (&ctx.snapshot.catalog, ColumnRules::load(&ctx.snapshot.catalog, table)?);
-    let hash = |column: &&ColumnDef| {
-        let mask = masked.contains(&column.id).then(|| {
-            let rule = rules.columns.iter().find(|rule| rule.column == column.id.0);
-            let policy = rule.and_then(|rule| catalog.definitions.get_by_id(rule.mask.as_ref()?.policy));
-            (rule, policy.map(|policy| digest(&policy.value)), &ctx.identity.role_name)
-        });
-        // They are stored with every batch.
-        let shorten = |hash: String| hash[..10].to_string();
-        (u32::from(column.id.0), (shorten(identity(&column.name)), shorten(identity(&(column.ty.to_string(), mask)))))
-    };
-    Ok(sent.iter().map(hash).collect())
 }

@@ -83,10 +83,15 @@ impl ObjectHandler for SinkHandler {
         true
     }
 
+    fn expand_clauses(&self, ctx: &QueryContext, object: &mut Object) -> Result<()> {
+        definition::fix_remote_table(&ctx.snapshot.catalog, object)
+    }
+
     fn check_query(&self, ctx: &QueryContext, object: &mut Object) -> Result<Arc<[Column]>> {
         // A dump restores keys, grants and servers after its sinks. Each batch checks again.
         if !ctx.settings.restores_dump() {
             Sink::resolve(&as_owner(ctx, &object.def)?, object)?;
+            definition::check_folder(&ctx.snapshot.catalog, object)?;
         }
         object.def = Arc::new(definition::note_dependencies(&ctx.snapshot.catalog, object)?);
         Ok(Arc::default())

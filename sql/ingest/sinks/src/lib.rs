@@ -10,6 +10,7 @@ mod changes;
 mod definition;
 mod destination;
 mod feed;
+mod fingerprint;
 mod kind;
 mod position;
 mod send;

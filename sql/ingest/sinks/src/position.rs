@@ -1,6 +1,6 @@
 //! Where a sink stands: the state of its table that the destination has.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
@@ -29,8 +29,20 @@ pub(crate) struct Mark {
     pub(crate) at: i64,
     /// A hash of the key, and of what decides which rows the owner sees.
     pub(crate) view: String,
-    /// For each column sent since the last copy, by its id: a hash of its name, and one of its type and mask.
-    pub(crate) columns: BTreeMap<u32, (String, String)>,
+    /// For each column sent since the last copy, by its id.
+    pub(crate) columns: BTreeMap<u32, ColumnMark>,
+}
+
+/// Hashes of a column's definition.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ColumnMark {
+    pub(crate) name: String,
+    /// Of its type and its mask.
+    pub(crate) form: String,
+    /// Of each label of the enums in its type.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) labels: BTreeSet<String>,
 }
 
 impl Position {

@@ -136,7 +136,7 @@ impl<'a> Sender<'a> {
         let (feed, guarantee) = (&sink.feed, sink.ty.describe().guarantee);
         let difference = match &self.position.mark {
             Some(mark) => Difference::find(feed, mark, self.is_recovering).await?,
-            None => Difference::Unavailable("it had no position at the destination"),
+            None => Difference::Unavailable("it was restarted, moved or restored, or the destination lacked its rows"),
         };
         let mut extra = Extra { intent: None, ..Extra::read(&self.task.progress) };
         let scope = match difference {
@@ -150,7 +150,7 @@ impl<'a> Sender<'a> {
         };
         let mut mark = feed.mark.clone();
         if let (Scope::Changes, Some(earlier)) = (scope, &self.position.mark) {
-            mark.columns.extend(earlier.columns.clone());
+            mark.columns = earlier.columns.clone().into_iter().chain(mark.columns).collect();
         }
         let position = Position { batch: self.position.batch + 1, mark: Some(mark), ..self.position };
         let batch = Batch { scope, position };

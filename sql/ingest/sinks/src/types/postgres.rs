@@ -23,8 +23,8 @@ const COPY_BYTES: usize = 2 << 20;
 
 static SPEC: TypeSpec = TypeSpec {
     name: "postgres",
-    options: &[OptionSpec::plain("schema"), OptionSpec::plain("table"), OptionSpec::plain("replace_rows")],
-    address_options: &["schema", "table"],
+    options: &[OptionSpec::plain("schema_name"), OptionSpec::plain("table_name"), OptionSpec::plain("replace_rows")],
+    address_options: &["schema_name", "table_name"],
     wrapper: Some("postgres_fdw"),
     guarantee: Guarantee::StoredPosition,
     batch_interval: Duration::from_secs(1),
@@ -104,9 +104,9 @@ impl Writer for PostgresWriter {
 
 fn build_destination(target: &Target) -> Result<Destination> {
     let options = &target.options;
-    let name = options.get("table").unwrap_or(&target.table_name.1).to_string();
+    let name = options.get("table_name").unwrap_or(&target.table_name.1).to_string();
     Ok(Destination {
-        table: RemoteName { schema: options.get("schema").map(str::to_string), name },
+        table: RemoteName { schema: options.get("schema_name").map(str::to_string), name },
         columns: target.columns.iter().map(|column| (column.name.clone(), column.ty.clone())).collect(),
         key: target.key.clone(),
         sink_name: target.sink_name.clone(),

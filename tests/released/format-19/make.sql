@@ -1,0 +1,18 @@
+CREATE TYPE state AS ENUM ('new', 'paid');
+CREATE TABLE orders (id int PRIMARY KEY, city text, state state);
+INSERT INTO orders VALUES (1, '杭州', 'new'), (2, 'Austin', 'paid');
+BEGIN;
+CREATE SINK archive FROM orders TYPE parquet WITH (path = 'orders', batch_interval = '10 ms');
+PAUSE SINK archive;
+COMMIT;
+CREATE SECRET alibaba AS 'only for this test';
+CREATE CHANNEL texts TYPE alibaba_sms WITH (access_key_id = 'id', access_key_secret = SECRET alibaba, sign_name = '商城', template_id = 'SMS_1');
+CREATE FUNCTION build_request(message jsonb) RETURNS jsonb RETURN jsonb_build_object('body', message ->> 'text');
+CREATE CHANNEL own TYPE function WITH (url = 'https://sms.invalid/', request_function = 'build_request');
+CREATE FUNCTION decode_readings(bytea) RETURNS json IMMUTABLE LANGUAGE wasm AS 'AGFzbQEAAAABGQVgAX8Bf2ABfwBgAX8BfmABfgBgAn9/AX4DCAcAAQECAwEEBQMBAAEGBwF/AUGACAsHGwMGbWVtb3J5AgAFYWxsb2MAAAZkZWNvZGUABgqPAgcqAQF/IwAgAGokACMAQRB2PwBrIQEgAUEATgRAIAFBAWpAABoLIwAgAGsLCwBBARAAIAA6AAALGgADQCAALQAAEAEgAEEBaiEAIAAtAAANAAsLFAAgAK1CIIYjACAAa62EQYAIJAALLwAgAEIAUwRAQS0QAUIAIAB9IQALIABCCloEQCAAQgqAEAQLQTAgAEIKgqdqEAELKQBBABACIAAzAQAQBEEgEAIgADUCAhAEQcAAEAIgADIBBhAEQeAAEAILTAECfyMAIQIgAUEIcARAQYABEAIgAhADDwtB2wAQAQNAIAMgAUkEQCADBEBBLBABCyAAIANqEAUgA0EIaiEDDAELC0HdABABIAIQAwsLZgUAQQALCnsic2Vuc29yIjoAQSALBiwiYXQiOgBBwAALCywiY2Vsc2l1cyI6AEHgAAsEZS0xfQBBgAELKnsiZXJyb3IiOiJ0aGUgbGFzdCByZWFkaW5nIGlzIGluY29tcGxldGUifQDCAQRuYW1lAUUGAAVhbGxvYwEKd3JpdGVfYnl0ZQIKd3JpdGVfdGV4dAMGZmluaXNoBAx3cml0ZV9udW1iZXIFDXdyaXRlX3JlYWRpbmcCWQcAAgAGbGVuZ3RoAQVwYWdlcwEBAARieXRlAgEAAmF0AwEABXN0YXJ0BAEABm51bWJlcgUBAAJhdAYEAAdtZXNzYWdlAQZsZW5ndGgCBXN0YXJ0AwRkb25lAxECAgEABG5leHQGAQEEbmV4dAcGAQADZW5k', 'decode';
+CREATE SOURCE readings (sensor int) TYPE file FORMAT wasm (function = 'decode_readings') WITH (path = 'readings.bin');
+CREATE TABLE points AS SELECT n AS x, n AS label FROM generate_series(1, 10) n;
+CREATE MODEL line TYPE linear_reg WITH (holdout = 0) AS TABLE points;
+UPDATE points SET label = 2 * x;
+REFRESH MODEL line;
+ALTER MODEL line SET (version = 1);
