@@ -123,7 +123,9 @@ class Changes(SinkTest):
         shown = self.db.run("SELECT table_name, type, guarantee, rows_sent, batches, copy_reason FROM sys.sinks")
         self.assertEqual(shown, "public.orders|parquet|exactly once|6|4|")
         self.assertEqual(self.db.run("SELECT sum(rows_loaded) FROM sys.load_history WHERE kind = 'sink'"), "6")
-        self.assertIn(f'sightline_sink_rows_total{{tenant="{self.tenant}"}} 6', self.server.http("/metrics")[1].decode())
+        self.assertIn(
+            f'sightline_sink_rows_total{{tenant="{self.tenant}"}} 6', self.server.http("/metrics")[1].decode()
+        )
 
     def test_a_pause_gives_net_changes_in_commit_order(self):
         self.db.run(f"{ORDERS} INSERT INTO orders VALUES (3, 'old')")
@@ -204,7 +206,9 @@ class Changes(SinkTest):
         self.db.run("PAUSE SINK out; DELETE FROM orders WHERE id = 2")
         self.db.run("ALTER TABLE orders SET (history = '0 seconds')")
         self.db.run("VACUUM FULL orders")
-        self.assertEqual(self.take_copy("RESUME SINK out"), ([(1, "茶")], "the table's history lacks some removed rows"))
+        self.assertEqual(
+            self.take_copy("RESUME SINK out"), ([(1, "茶")], "the table's history lacks some removed rows")
+        )
 
     def test_expired_rows_stay_at_the_destination(self):
         self.db.run("""CREATE TABLE logs (at timestamptz NOT NULL, n int) PARTITION BY day(at);
@@ -227,7 +231,17 @@ class Changes(SinkTest):
         self.take_rows("DELETE FROM t")
         rows = duckdb.sql(f"SELECT * EXCLUDE (id, _batch) FROM {files} ORDER BY _batch").fetchall()
         self.assertEqual([row[0] for row in rows], ["truncate", "copy", "update", "delete"])
-        values = (Decimal("1.50"), f"1{'0' * 40}.5", datetime.date(2026, 1, 2), "-1 days", ["a"], "[1]", "S", b"x", "::1")
+        values = (
+            Decimal("1.50"),
+            f"1{'0' * 40}.5",
+            datetime.date(2026, 1, 2),
+            "-1 days",
+            ["a"],
+            "[1]",
+            "S",
+            b"x",
+            "::1",
+        )
         self.assertEqual(rows[2][1:], values)
 
 

@@ -38,6 +38,7 @@ const OPTIONS: &[OptionSpec] = &[
     OptionSpec::secret("password"),
     SSLMODE,
     SSLROOTCERT,
+    OptionSpec::plain("updatable"),
 ];
 
 /// The wrapper `postgres_fdw`.
@@ -55,6 +56,7 @@ impl Wrapper for Postgres {
     }
 
     fn check(&self, server: &Options) -> Result<()> {
+        server.parse_flag("updatable")?;
         Endpoint::parse(server).map(drop)
     }
 

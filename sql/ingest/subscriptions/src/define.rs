@@ -15,7 +15,7 @@ use sightline_session::session::Session;
 use sightline_session::statement::names;
 use sightline_storage::catalog::{ObjectDef, ObjectKind, TenantCatalog};
 use sightline_storage::command::Op;
-use sightline_syntax::parser::object::{Clauses, Name, object_name};
+use sightline_syntax::parser::object::{Clauses, Name, OptionValue, object_name};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 
@@ -27,10 +27,14 @@ use crate::subscription::{
 use crate::tables::{self, Subscribed};
 
 pub(crate) async fn prepare_dead_letters(session: &mut Session, clauses: &Clauses) -> Result<()> {
-    match clauses.data.find_dead_letter_table().filter(|table| table.oid == 0) {
-        Some(table) => dead_letters::prepare_table(session, &object_name(&table.name)).await.map(drop),
-        None => Ok(()),
+    let Some(table) = clauses.data.find_dead_letter_table().filter(|table| table.oid == 0) else { return Ok(()) };
+    // The subscription would create its schema only afterwards.
+    if let [schema, _] = table.name.as_slice()
+        && clauses.options.contains(&(SCHEMA_OPTION.to_string(), OptionValue::Text(schema.clone())))
+    {
+        tables::create_missing_schema(session, schema).await?;
     }
+    dead_letters::prepare_table(session, &object_name(&table.name)).await.map(drop)
 }
 
 /// Validates a definition and the local tables, and notes what it depends on.

@@ -267,10 +267,15 @@ pub(crate) fn find_local_table(
     }
 }
 
-async fn create_table(session: &mut Session, schema: &str, remote: &RemoteTable) -> Result<TableId> {
+pub(crate) async fn create_missing_schema(session: &mut Session, schema: &str) -> Result<()> {
     if names::schema(&*session.context()?, schema).is_err_and(|error| error.code() == SqlState::INVALID_SCHEMA_NAME) {
         run_statement(session, format!("CREATE SCHEMA {}", ident(schema))).await?;
     }
+    Ok(())
+}
+
+async fn create_table(session: &mut Session, schema: &str, remote: &RemoteTable) -> Result<TableId> {
+    create_missing_schema(session, schema).await?;
     let columns = remote.columns.iter().map(write_column).collect::<Vec<_>>().join(", ");
     let key = if remote.key.is_empty() { String::new() } else { format!(", PRIMARY KEY ({})", write_key(remote)) };
     let table = qualified_ident(schema, &remote.name.name);
