@@ -287,6 +287,7 @@ class Subscriptions(SubscriptionTest):
         self.assertEqual(self.db.run("SELECT dead_letters, dead_letter_table FROM sys.subscriptions"), "2|public.bad")
         self.remote.run("UPDATE t SET v = 'good' WHERE v = 'bad'")
         self.wait_until_equal()
+        self.db.run("DROP SUBSCRIPTION s")
         self.db.run("CREATE SUBSCRIPTION o SERVER pg PUBLICATION p ON ERROR DEAD LETTER INTO c.bad WITH (schema = 'c')")
         self.wait_for_result("SELECT (SELECT count(*) FROM c.t), (SELECT count(*) FROM c.bad)", "4|0")
 
