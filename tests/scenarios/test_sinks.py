@@ -278,7 +278,8 @@ class Protection(SinkTest):
         self.db.run(f"{ORDERS} CREATE ENTITY purchase ON orders KEY (id)")
         self.create_sink()
         self.assertRegex(self.db.run("ERASE purchase KEY (2)"), r"public\.out \(sink\).*not erased")
-        self.assertEqual(self.take_rows(), [("delete", 2, None)])
+        # The purge may remove the row from the history before the sink has read it.
+        self.assertIn(self.take_rows(), ([("delete", 2, None)], [("truncate", None, None), ("copy", 1, "茶")]))
 
     def test_bad_definitions_are_refused(self):
         self.db.run(f"""{ORDERS} CREATE VIEW v AS SELECT 1 AS n; CREATE SECRET s AS 'x'; CREATE TABLE ops (_op int);

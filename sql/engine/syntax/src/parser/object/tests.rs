@@ -215,7 +215,7 @@ impl Chance {
             }
             ObjectKind::Sink => {
                 let (table, columns) = (Some(self.reference()), self.some(|c| c.several(Chance::word)));
-                let data = data::DataClauses { table, columns, server: self.maybe(), ..Default::default() };
+                let data = data::DataClauses { table, columns, server: self.some(Chance::word), ..Default::default() };
                 Clauses { data, key, of_type: Some(self.word()), ..none }
             }
             ObjectKind::Expectation => {
